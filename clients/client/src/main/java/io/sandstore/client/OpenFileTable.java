@@ -211,11 +211,6 @@ final class OpenFileTable implements BufferReclaimer {
   }
 
   @Override
-  public int readAheadHeld() {
-    return readAheadLimit - readAheadPermits.availablePermits();
-  }
-
-  @Override
   public boolean tryAcquireReadAhead(long handleId) {
     if (readAheadPermits.tryAcquire()) {
       return true;

@@ -464,7 +464,6 @@ public final class RpcClient implements Closeable {
     private final Header.BodyCase kind;
     private final long sentAt = host.clock().nanos();
     private volatile long arrivedAt;
-    private volatile @Nullable DamagedException damage;
 
     private Call(Connection connection, long id, Header.BodyCase kind, Deadline deadline) {
       this.kind = kind;
@@ -508,14 +507,8 @@ public final class RpcClient implements Closeable {
       discard();
     }
 
-    /** Verifies the payload at once, while it is in the processor's cache. */
     private boolean complete(Frame frame, long now) {
       arrivedAt = now;
-      try {
-        Payloads.verify(frame, address, host.telemetry());
-      } catch (DamagedException e) {
-        damage = e;
-      }
       return answer.complete(frame);
     }
 
@@ -524,10 +517,7 @@ public final class RpcClient implements Closeable {
         if (frame.header().hasFault()) {
           throw PosixException.of(frame.header().getFault());
         }
-        DamagedException found = damage;
-        if (found != null) {
-          throw found;
-        }
+        Payloads.verify(frame, address, host.telemetry());
         return frame;
       } catch (IOException e) {
         frame.close();

@@ -131,28 +131,6 @@ class AnnouncedReadTest {
   }
 
   @Test
-  void fastReadsBesideOthersKeepLittleAhead() throws Exception {
-    blockBytes = 4 << 20;
-    cluster.run(
-        host -> {
-          announce(host).close();
-          SandstoreClient gateway = CalmCluster.client(host);
-          List<Integer> lengths = new ArrayList<>();
-          for (int i = 0; i < 6; i++) {
-            SandFile file = gateway.open("/file", Set.of(OpenFlag.O_RDONLY), 0);
-            file.willRead(0, content.length);
-            try (BufferPool.Lease loan = file.borrow(0).orElseThrow()) {
-              int length = loan.buffer().remaining();
-              assertThat(loan.buffer()).isEqualTo(ByteBuffer.wrap(content, 0, length));
-              lengths.add(length);
-            }
-            host.clock().sleep(Duration.ofMillis(100));
-          }
-          assertThat(lengths).startsWith(2 << 20).endsWith(1 << 20);
-        });
-  }
-
-  @Test
   void rangeCanBeBorrowedWithoutACopy() throws Exception {
     cluster.run(
         host -> {

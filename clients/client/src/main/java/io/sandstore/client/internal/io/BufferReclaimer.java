@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.io;
 
 /**
- * Takes buffers back from other open files when one file runs short. No method waits for another
- * file's lock, so the caller may hold its own.
+ * Takes buffers back from other open files when one file runs short. Neither method waits for
+ * another file's lock, so the caller may hold its own.
  */
 public interface BufferReclaimer {
 
@@ -19,7 +19,4 @@ public interface BufferReclaimer {
    * @param handleId the {@code SandFile.id} of the file that reads
    */
   boolean tryAcquireReadAhead(long handleId);
-
-  /** Returns the number of read-ahead permits that all files hold. */
-  int readAheadHeld();
 }

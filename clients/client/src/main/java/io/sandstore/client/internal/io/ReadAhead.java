@@ -55,15 +55,6 @@ public final class ReadAhead {
 
   private static final int QUICK_CHUNK_BYTES = 4 << 20;
 
-  /**
-   * Replace them while other files hold {@link #CROWD_CHUNKS} and reads are fast. More would push
-   * the chunks out of the processor's cache before they are used.
-   */
-  private static final int CROWDED_BYTES = 2 << 20;
-
-  private static final int CROWDED_CHUNK_BYTES = 1 << 20;
-  private static final int CROWD_CHUNKS = 3;
-
   /** Of all streams of one handle. It leaves other files a quarter of a mount's permits. */
   public static final int INTERLEAVED_CHUNKS_MAX = 12;
 
@@ -339,10 +330,6 @@ public final class ReadAhead {
             && cluster.hasQuickReads();
     int chunkBytes = quick ? QUICK_CHUNK_BYTES : window.chunkBytes();
     int whole = quick ? QUICK_BYTES : Math.min(CHUNKS_MAX * chunkBytes, STREAMING_BYTES);
-    if (quick && isCrowded()) {
-      chunkBytes = CROWDED_CHUNK_BYTES;
-      whole = CROWDED_BYTES;
-    }
     int left = whole;
     for (int i = -1; i < following.size() && left > 0; i++) {
       Extent extent = i < 0 ? first : following.get(i);
@@ -364,12 +351,6 @@ public final class ReadAhead {
         at = part.chunk.to;
       }
     }
-  }
-
-  private boolean isCrowded() {
-    return isRestricted()
-        && reclaimer.readAheadHeld() - held.get() >= CROWD_CHUNKS
-        && cluster.hasFastReads();
   }
 
   /** Streams never evict each other's chunks: too many of them would fetch each several times. */

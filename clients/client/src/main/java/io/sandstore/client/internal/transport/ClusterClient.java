@@ -380,11 +380,6 @@ public final class ClusterClient implements Closeable {
     return hedges.isQuick();
   }
 
-  /** Returns true if the processor limits large reads, rather than a disk or the link. */
-  public boolean hasFastReads() {
-    return hedges.isFast();
-  }
-
   public Optional<CachedReads> cachedReads() {
     return cachedReads;
   }

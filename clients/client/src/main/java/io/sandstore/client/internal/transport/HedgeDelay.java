@@ -27,13 +27,9 @@ final class HedgeDelay {
   private static final int LARGE_BYTES = 1 << 20;
   private static final Duration QUICK = Duration.ofMillis(500);
 
-  /** 200 MB/s for one response, which neither a hard disk nor Wi-Fi reaches. */
-  private static final long FAST_NANOS_PER_BYTE = 5;
-
   private final long[] latencies = new long[REMEMBERED];
   private long answers;
   private long quickAnswers;
-  private long sinceFastAnswer = REMEMBERED;
 
   /** The number of {@link #latencies} above {@link #SHORTEST}. */
   private int slow;
@@ -54,18 +50,12 @@ final class HedgeDelay {
       quickAnswers = 0;
     } else if (bytes >= LARGE_BYTES) {
       quickAnswers++;
-      sinceFastAnswer = nanos <= bytes * FAST_NANOS_PER_BYTE ? 0 : sinceFastAnswer + 1;
     }
   }
 
   /** Returns true if several large responses have arrived since the last slow one. */
   synchronized boolean isQuick() {
     return quickAnswers >= ENOUGH;
-  }
-
-  /** Returns true if a recent large response came from memory or an SSD over a fast link. */
-  synchronized boolean isFast() {
-    return isQuick() && sinceFastAnswer < REMEMBERED;
   }
 
   synchronized Duration delay() {

@@ -26,17 +26,6 @@ class HedgeDelayTest {
   }
 
   @Test
-  void readsAreFastOnlyWhileSomeRecentResponseBeatsAHardDisk() {
-    hedges.transferred(1 << 20, Duration.ofMillis(2).toNanos());
-    for (int i = 0; i < 63; i++) {
-      hedges.transferred(1 << 20, Duration.ofMillis(15).toNanos());
-    }
-    assertThat(hedges.isFast()).isTrue();
-    hedges.transferred(1 << 20, Duration.ofMillis(15).toNanos());
-    assertThat(hedges.isFast()).isFalse();
-  }
-
-  @Test
   void theDelayHasBounds() {
     answered(64, Duration.ofNanos(100));
     assertThat(hedges.delay()).isEqualTo(HedgeDelay.SHORTEST);
