@@ -236,9 +236,8 @@ def test_command_packs_small_files_and_keeps_their_attributes(cluster, bucket, t
         "sync": (source, "sand:" + target),
         "restore": (tmp_path / "backup", target),
     }
-    blocks = set(cluster.directory.glob("sandstore-0/data/blocks/*/*"))
     cluster.run(command, *arguments[command])
-    assert len(set(cluster.directory.glob("sandstore-0/data/blocks/*/*")) - blocks) in range(1, 10)
+    assert json.loads(cluster.run("fsck", "--data-only", "--json", target))["blocks"] == 4  # 12.8 MiB
     cluster.run("get", target, tmp_path / "copy")
 
     def contents(directory):
