@@ -24,6 +24,7 @@ class Program(ABC):
 
     pause_seconds = 0.6  # the mean time between two steps
     shares_memory = False  # whether its processes coordinate through a mapped file
+    fails_only_in_faults = False  # whether it takes no locks and keeps nothing open between steps
     crash_safe = False  # whether a snapshot at any moment must contain all acknowledged steps
 
     def prepare(self) -> None:

@@ -11,6 +11,7 @@ class Flag(Enum):
 
     HOLD = "hold"  # stay inside a transaction, because a fault is coming
     FAULT = "fault"  # a fault is in effect
+    CALM = "calm"  # none is, since this file was created
     DISTURBED = "disturbed"  # the round's first fault has started
     WAITING = "waiting"  # the driver waits until each worker has completed a step
     STOP = "stop"
@@ -30,16 +31,20 @@ class Round:
     def has(self, flag: Flag) -> bool:
         return (self.local / flag.value).exists()
 
+    def raised_at(self, flag: Flag) -> int | None:
+        """Returns the time in nanoseconds at which the driver raised a flag, or None if it is not raised."""
+        try:
+            return (self.local / flag.value).stat().st_mtime_ns
+        except FileNotFoundError:
+            return None
+
     def ledger(self, job: str, worker: str) -> Path:
         return self.local / "ledgers" / f"{job}.{worker}"
 
     def is_ahead(self, job: str, worker: str) -> bool:
         """Returns true if the driver is waiting, but no longer for this worker."""
-        try:
-            since = (self.local / Flag.WAITING.value).stat().st_mtime_ns
-        except FileNotFoundError:
-            return False
-        return self.ledger(job, worker).stat().st_mtime_ns > since
+        since = self.raised_at(Flag.WAITING)
+        return since is not None and self.ledger(job, worker).stat().st_mtime_ns > since
 
     def acknowledge(self, job: str, worker: str, key: str) -> None:
         _append(self.ledger(job, worker), key)

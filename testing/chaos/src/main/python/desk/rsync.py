@@ -13,6 +13,7 @@ class Rsync(Program):
     """Copies a small tree, changes it, and updates the copy by a delta transfer."""
 
     pause_seconds = 1.0
+    fails_only_in_faults = True
 
     def _source(self) -> Path:
         return self.round.local / "sources" / self.directory.name

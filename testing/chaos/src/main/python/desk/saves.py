@@ -26,6 +26,7 @@ class Saves(Program):
     """Saves in each of the ways that editors do."""
 
     pause_seconds = 0.25
+    fails_only_in_faults = True
 
     def step(self, key: str) -> None:
         path, data = self.directory / key, _document(key)

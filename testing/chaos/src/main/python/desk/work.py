@@ -13,6 +13,9 @@ from .rounds import Flag, Round, log
 # Bounded, because another worker may be waiting for this one to close a failed connection.
 YIELD_SECONDS = 10
 
+# For this long after a fault, a mount may still fail new calls.
+RECOVERY_SECONDS = 15
+
 
 def supervise(round: Round, job: Job, worker: Worker) -> None:
     """Restarts the worker's process until the round ends. SIGBUS is how a mapping reports an error."""
@@ -44,17 +47,27 @@ def _live(round: Round, job: Job, worker: Worker, life: int) -> None:
             if round.has(Flag.STOP):
                 return
             key = f"{worker.name}-{life}-{number}"
+            calm = _calm_period(round)
             try:
                 program.step(key)
             except Violation as violation:
                 round.report(subject, violation)
             except Exception as error:
                 log(subject, f"{key}: {error!r} {getattr(error, 'sqlite_errorname', '')}")
+                if program.fails_only_in_faults and not job.shared and calm and calm == _calm_period(round):
+                    round.report(subject, f"{type(error).__name__} without a fault; see programs.log")
                 errors += 1
                 if errors == 2:
                     return
             else:
                 round.acknowledge(job.name, worker.name, key)
+
+
+def _calm_period(round: Round) -> int | None:
+    """Identifies the time between two faults, or returns None while errors are expected."""
+    since = round.raised_at(Flag.CALM)
+    recovering = since and round.has(Flag.DISTURBED) and time.time() - since / 1e9 < RECOVERY_SECONDS
+    return None if recovering else since
 
 
 def _pause(round: Round, job: Job, worker: Worker) -> None:

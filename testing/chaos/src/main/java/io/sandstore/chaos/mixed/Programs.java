@@ -48,6 +48,7 @@ final class Programs {
   }
 
   void start(Laptop laptop) throws IOException {
+    raise("calm");
     machines.add(deployment.start(laptop.host(command("work-on-laptop"))));
     machines.add(deployment.start(command("work-on-server")));
   }
@@ -69,11 +70,13 @@ final class Programs {
   }
 
   void duringFault(Action fault) throws Exception {
+    Files.delete(directory.resolve("calm"));
     raise("disturbed");
     raise("fault");
     fault.run();
     Files.deleteIfExists(directory.resolve("hold"));
     Files.delete(directory.resolve("fault"));
+    raise("calm");
   }
 
   /** Waits until every worker has completed another step. One that does not is a finding. */
