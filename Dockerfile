@@ -14,7 +14,11 @@ ARG JARS=compiled
 FROM --platform=$BUILDPLATFORM maven:3-eclipse-temurin-25 AS poms
 RUN --mount=target=/context mkdir /poms && cd /context && find . -name pom.xml -exec cp --parents -t /poms {} +
 
-FROM --platform=$BUILDPLATFORM maven:3-eclipse-temurin-25 AS build
+# Maven runs npm. The JDK and Maven can be copied into another image; Node.js needs libraries of its own.
+FROM --platform=$BUILDPLATFORM node:26-slim AS build
+COPY --from=poms /opt/java/openjdk /opt/java/openjdk
+COPY --from=poms /usr/share/maven /usr/share/maven
+ENV JAVA_HOME=/opt/java/openjdk PATH=/usr/share/maven/bin:$PATH LANG=C.UTF-8
 WORKDIR /src
 ENV BUILD="mvn -B -ntp -q -Dmaven.test.skip=true package"
 COPY --from=poms /poms ./

@@ -115,6 +115,7 @@ PROGRESS = { module='Building Sand Store: (.*) [0-9][^ ]* +.([0-9]+/[0-9]+).$$';
 
 # $(call package,MAVEN_ARGUMENTS). The stamp has the time of the start, so a file that is saved meanwhile is built next time.
 define package
+@command -v npm > /dev/null || { echo "Node.js 26 is missing: brew install node, or get it from nodejs.org" >&2; exit 1; }
 @echo "building; the first time takes about two minutes, plus the downloads (log: target/build.log)"
 @tools/remove-stale-outputs.sh
 @mkdir -p target && touch target/.building
@@ -247,8 +248,8 @@ format: | jdk tools ## format all sources
 clean: ## delete all build output
 	@$(MVN) -q clean
 
-# Without a JDK or Maven, Docker compiles and the image writes the manifests. A profile file needs the jars.
-CAN_BUILD = $(and $(JAVA_HOME),$(shell command -v mvn))
+# Without a JDK, Maven or npm, Docker compiles and the image writes the manifests. A profile file needs the jars.
+CAN_BUILD = $(and $(JAVA_HOME),$(shell command -v mvn),$(shell command -v npm))
 k8s-build: $(if $(CAN_BUILD)$(filter %.conf,$(PROFILE)),jars) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft (default: raft and large)
 	@$(if $^,JARS=prebuilt RENDER_IN_IMAGE=,JARS=compiled RENDER_IN_IMAGE=1) deploy/flows/build.sh
 

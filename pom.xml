@@ -207,6 +207,22 @@
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
         <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin>
+        <plugin>
+          <!-- Installs a module's npm.package into target/npm, from which the module takes resources. -->
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>exec-maven-plugin</artifactId>
+          <version>3.7.0</version>
+          <executions>
+            <execution>
+              <phase>generate-resources</phase>
+              <goals><goal>exec</goal></goals>
+              <configuration>
+                <executable>npm</executable>
+                <commandlineArgs>install ${npm.package} --prefix target/npm --prefer-offline --ignore-scripts --no-audit --no-fund --no-update-notifier</commandlineArgs>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>

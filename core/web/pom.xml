@@ -6,9 +6,26 @@
   <name>Sand Store: web</name>
   <description>A node's dashboard, and what the web console shares with it.</description>
 
+  <properties>
+    <!-- package.json names the same version, for its types. -->
+    <npm.package>preact@11.3.1</npm.package>
+  </properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-base</artifactId><version>${project.version}</version></dependency>
-    <!-- WebAssets and package.json name the same version. -->
-    <dependency><groupId>org.webjars.npm</groupId><artifactId>preact</artifactId><version>10.28.0</version><scope>runtime</scope></dependency>
   </dependencies>
+
+  <build>
+    <resources>
+      <resource><directory>src/main/resources</directory></resource>
+      <resource>
+        <directory>target/npm/node_modules/preact</directory>
+        <includes><include>dist/preact.mjs</include><include>hooks/dist/hooks.mjs</include><include>LICENSE</include></includes>
+        <targetPath>io/sandstore/web/preact</targetPath>
+      </resource>
+    </resources>
+    <plugins>
+      <plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId></plugin>
+    </plugins>
+  </build>
 </project>

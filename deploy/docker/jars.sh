@@ -13,6 +13,7 @@ mkdir -p $image/libraries $image/protocol $image/code
 # With their times, so that Docker does not read unchanged files again.
 cp -p $lib/*.jar $image/libraries
 cp tools/cli/target/dependencies.txt $image
+sed -n 's|.*<npm.package>\(.*\)<.*|pkg:npm/\1|p' core/web/pom.xml >>$image/dependencies.txt
 mv $image/libraries/sandstore-wire-*.jar $image/protocol
 # ENTRYPOINT cannot expand a pattern, so the main jar gets a name without the version.
 mv $image/libraries/sandstore-cli-*.jar $image/code/sandstore-cli-current.jar

@@ -1,6 +1,6 @@
 #!/bin/sh
 # sbom.sh DEPENDENCIES: prints the image's bill of materials in CycloneDX: the jars in this output of Maven's
-# dependency:list, the Java runtime and Debian's packages.
+# dependency:list, the npm packages that follow them, the Java runtime and Debian's packages.
 set -eu
 
 # A line has group:artifact:jar[:classifier]:version:scope. The list omits the module that it is about.
@@ -16,6 +16,7 @@ echo '{"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,'
 echo ' "metadata": {"component": {"type": "container", "name": "sandstore-node"}}, "components": ['
 {
   jars "$1" | sort -u # Jars that differ only in their classifier are one package.
+  grep '^pkg:npm/' "$1"
   sed -n 's|^JAVA_VERSION="\(.*\)"|pkg:generic/openjdk@\1|p' /opt/jre/release
   dpkg-query --show --showformat 'pkg:deb/debian/${Package}@${Version}\n'
 } | awk -F'[/@]' '{

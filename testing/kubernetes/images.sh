@@ -16,7 +16,7 @@ base_image() {
 }
 
 make_image() { # NAME KIND
-  local ctx jdk
+  local ctx jdk node
   ctx=$(mktemp -d)
   chmod 755 "$ctx"
   case $2 in
@@ -31,6 +31,16 @@ make_image() { # NAME KIND
     cp -L "$(command -v micromamba)" "$ctx/micromamba"
     printf 'FROM kube-lab/debian\nCOPY micromamba /usr/bin/\n' >"$ctx/Dockerfile"
     docker build -q -t "$1" "$ctx" >/dev/null ;;
+  node)
+    base_image
+    node=$(realpath "$(command -v node)")
+    mkdir -p "$ctx/root/usr/local/"{bin,lib}
+    cp "$node" "$ctx/root/usr/local/bin/"
+    ldd "$node" | awk '$1 ~ /^libatomic/ || ($3 ~ /^\// && $3 !~ /^(\/usr)?\/lib/) { print $3 }' | xargs -r cp -L -t "$ctx/root/usr/local/lib"
+    cp -a "$(dirname "$(realpath "$(command -v npm)")")/.." "$ctx/root/usr/local/lib/npm"
+    ln -s ../lib/npm/bin/npm-cli.js "$ctx/root/usr/local/bin/npm"
+    printf 'FROM kube-lab/debian\nCOPY root /\nRUN ldconfig\nENV NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt\n' >"$ctx/Dockerfile"
+    docker build -q -t "$1" "$ctx" >/dev/null ;;
   jdk | maven)
     base_image
     jdk=$(find /usr/lib/jvm -maxdepth 1 -type d -name 'temurin-25*' -print -quit)
@@ -43,7 +53,7 @@ make_image() { # NAME KIND
       printf 'COPY maven /usr/share/maven\nRUN ln -s /usr/share/maven/bin/mvn /usr/bin/mvn\n' >>"$ctx/Dockerfile"
     fi
     docker build -q -t "$1" "$ctx" >/dev/null ;;
-  *) die "an image's kind is debian, jdk, maven, micromamba or etcd: $1=$2" ;;
+  *) die "an image's kind is debian, jdk, maven, node, micromamba or etcd: $1=$2" ;;
   esac
   rm -rf "$ctx"
   say "image $1 ($2) is ready"
@@ -59,7 +69,7 @@ local_name() {
 }
 
 # Tags each image with its name in Docker. The kinds debian and etcd are also pushed, for pods.
-images() { # [NAME=debian|jdk|maven|micromamba|etcd ...]
+images() { # [NAME=debian|jdk|maven|node|micromamba|etcd ...]
   prepare
   docker_engine
   local pair name kind

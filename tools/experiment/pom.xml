@@ -5,6 +5,10 @@
   <artifactId>sandstore-experiment</artifactId>
   <name>Sand Store: experiment</name>
   <description>Profiles on file systems, in turns, and a report of what differs.</description>
+  <properties>
+    <!-- Draws the report's plots in the reader's browser; its script is put into the report. -->
+    <npm.package>echarts@6.1.0</npm.package>
+  </properties>
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-bench</artifactId><version>${project.version}</version></dependency>
@@ -17,11 +21,18 @@
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.hipparchus</groupId><artifactId>hipparchus-stat</artifactId><version>4.1</version></dependency>
     <dependency><groupId>tools.profiler</groupId><artifactId>jfr-converter</artifactId><version>4.5</version></dependency>
-    <!-- Draws the report's plots in the reader's browser; its script is put into the report. -->
-    <dependency><groupId>org.webjars</groupId><artifactId>echarts</artifactId><version>5.5.0</version><scope>runtime</scope></dependency>
   </dependencies>
   <build>
+    <resources>
+      <resource><directory>src/main/resources</directory></resource>
+      <resource>
+        <directory>target/npm/node_modules/echarts</directory>
+        <includes><include>dist/echarts.min.js</include><include>LICENSE</include><include>NOTICE</include></includes>
+        <targetPath>echarts</targetPath>
+      </resource>
+    </resources>
     <plugins>
+      <plugin><groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId></plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
@@ -40,7 +51,7 @@
             <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
-              <includeArtifactIds>echarts,hipparchus-core,hipparchus-stat,jfr-converter</includeArtifactIds>
+              <includeArtifactIds>hipparchus-core,hipparchus-stat,jfr-converter</includeArtifactIds>
             </configuration>
           </execution>
         </executions>

@@ -351,7 +351,8 @@ class KubernetesTest {
   void theImageSaysWhatItIsMadeOf() throws Exception {
     String bill = here.kubectl("exec", "sandstore-0", "--", "cat", "/opt/sbom.cdx.json");
     assertThat(String.join(" ", new ObjectMapper().readTree(bill).findValuesAsText("purl")))
-        .contains("pkg:maven/io.grpc/grpc-api@", "/sandstore-node@", "/openjdk@25", "/libc6@");
+        .contains("pkg:maven/io.grpc/grpc-api@", "/sandstore-node@", "/openjdk@25", "/libc6@")
+        .contains("pkg:npm/preact@");
   }
 
   // --- Faults ---

@@ -18,11 +18,11 @@ public final class WebAssets {
   /** The start of the URL path of every script and style sheet. */
   public static final String PREFIX = "/ui/assets/";
 
-  private static final String PREACT = "/META-INF/resources/webjars/preact/10.28.0/";
+  private static final String PREACT = "/io/sandstore/web/preact/";
   private static final Map<String, String> LIBRARIES =
       Map.of(
-          "vendor/preact.js", PREACT + "dist/preact.module.js",
-          "vendor/hooks.js", PREACT + "hooks/dist/hooks.module.js");
+          "vendor/preact.js", PREACT + "dist/preact.mjs",
+          "vendor/hooks.js", PREACT + "hooks/dist/hooks.mjs");
 
   /** No dots before the extension, so that a name cannot leave the directory. */
   private static final Pattern NAME = Pattern.compile("[a-z]+/[a-z-]+\\.(js|css)");

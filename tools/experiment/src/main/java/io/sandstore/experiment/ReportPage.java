@@ -23,7 +23,7 @@ import java.util.Objects;
 record ReportPage(
     Results results, Map<String, String> fingerprint, Map<String, String> flameGraphs) {
 
-  private static final String SCRIPT = "/META-INF/resources/webjars/echarts/5.5.0/echarts.min.js";
+  private static final String SCRIPT = "/echarts/dist/echarts.min.js";
 
   String html() throws IOException {
     StringBuilder body = new StringBuilder();
