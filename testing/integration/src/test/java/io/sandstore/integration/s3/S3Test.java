@@ -12,7 +12,9 @@ import io.sandstore.backup.Restore;
 import io.sandstore.backup.Retention;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.Workspaces;
 import io.sandstore.host.Subject;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.CaBundle;
@@ -673,6 +675,80 @@ class S3Test {
     s3.putBucketAcl(b -> b.bucket("acls").acl("private"));
     assertThat(visitor.status("/acls/b")).isEqualTo(403);
     assertThat(s3.getObjectAcl(b -> b.bucket("acls").key("b")).grants()).hasSize(1);
+  }
+
+  @Test
+  void publicReadAclCountsOnlyAtTheKeyThatItWasSetOn() throws Exception {
+    s3.createBucket(b -> b.bucket("bound").acl("public-read"));
+    s3.putObject(b -> b.bucket("bound").key("live/a").acl("public-read"), RequestBody.empty());
+    new Snapshots(door.client).create("/bound/live", "s");
+    Workspaces workspaces = new Workspaces(door.client);
+    workspaces.clone("/bound/live", "/bound/draft");
+    workspaces.clone("/bound/live/.snapshots/s", "/bound/old");
+    workspaces.clone("/bound", "/bound-copy");
+    s3.putBucketAcl(b -> b.bucket("bound-copy").acl("public-read"));
+    for (String copy : List.of("/bound/draft/a", "/bound/old/a", "/bound-copy/live/a")) {
+      assertThat(visitor.status(copy)).as(copy).isEqualTo(403);
+    }
+    assertThat(s3.getObjectAcl(b -> b.bucket("bound").key("draft/a")).grants()).hasSize(1);
+    s3.putObjectAcl(b -> b.bucket("bound").key("old/a").acl("public-read"));
+    assertThat(visitor.status("/bound/old/a")).isEqualTo(200);
+
+    door.client.setattr("/bound/draft/a", AttributeChange.NONE.withMode(0640));
+    workspaces.promote("/bound/draft");
+    assertThat(door.client.stat("/bound/live/a").mode()).isEqualTo(0640);
+    assertThat(visitor.get("/bound/live/a").headers().map().keySet())
+        .contains("etag")
+        .noneMatch(name -> name.contains("acl"));
+    door.client.rename("/bound/live/a", "/bound/moved");
+    assertThat(visitor.status("/bound/moved")).isEqualTo(403);
+    new Snapshots(door.client).restore("/bound/live", "s");
+    assertThat(visitor.status("/bound/live/a")).isEqualTo(200);
+  }
+
+  @Test
+  void publicReadAclOfACopyOrMultipartUploadCountsAtItsOwnKey() throws Exception {
+    s3.createBucket(b -> b.bucket("own-keys").acl("public-read"));
+    String id =
+        s3.createMultipartUpload(b -> b.bucket("own-keys").key("a").acl("public-read")).uploadId();
+    String etag =
+        s3.uploadPart(
+                b -> b.bucket("own-keys").key("a").uploadId(id).partNumber(1),
+                RequestBody.fromString("a"))
+            .eTag();
+    CompletedPart part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+    s3.completeMultipartUpload(
+        b -> b.bucket("own-keys").key("a").uploadId(id).multipartUpload(m -> m.parts(part)));
+    s3.copyObject(
+        b ->
+            b.sourceBucket("own-keys")
+                .sourceKey("a")
+                .destinationBucket("own-keys")
+                .destinationKey("b")
+                .acl("public-read"));
+    for (String path : List.of("/own-keys/a", "/own-keys/b")) {
+      assertThat(visitor.status(path)).as(path).isEqualTo(200);
+      door.client.link(path, path + "-link");
+      assertThat(visitor.status(path + "-link")).as(path).isEqualTo(403);
+    }
+  }
+
+  @Test
+  void publicReadAclOfAnEarlierReleaseDoesNotPublishAPrivateClone() throws Exception {
+    s3.createBucket(b -> b.bucket("earlier").acl("public-read"));
+    put("earlier", "live/a", new byte[1]);
+    door.client
+        .xattrs("/earlier/live/a")
+        .set("user.s3.headers", "x-amz-acl: public-read\n".getBytes(UTF_8));
+    new Workspaces(door.client).clone("/earlier/live", "/earlier/draft");
+    door.client.setattr("/earlier/draft", AttributeChange.NONE.withMode(0700));
+    assertThat(visitor.status("/earlier/live/a")).isEqualTo(200);
+    assertThat(visitor.status("/earlier/draft/a")).isEqualTo(403);
+
+    s3.putObjectAcl(b -> b.bucket("earlier").key("live/a").acl("public-read"));
+    new Workspaces(door.client).clone("/earlier/live", "/earlier/open");
+    assertThat(visitor.status("/earlier/live/a")).isEqualTo(200);
+    assertThat(visitor.status("/earlier/open/a")).isEqualTo(403);
   }
 
   @Test

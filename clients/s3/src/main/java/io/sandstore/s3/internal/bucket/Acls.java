@@ -95,7 +95,8 @@ public record Acls(BucketSettings settings, PublicAccess access) {
     if (exchange.key().isEmpty()) {
       view.requireBucket(exchange.bucket());
     } else {
-      marked = view.require(exchange.bucket(), exchange.key()).isPublic();
+      Attributes object = view.require(exchange.bucket(), exchange.key()).attributes();
+      marked = object.aclAt(exchange.bucket(), exchange.key()) != Attributes.Acl.PRIVATE;
     }
     Xml xml = Xml.document("AccessControlPolicy").owner("Owner").open("AccessControlList");
     if (marked && access.current(exchange.bucket()).acl().isPresent()) {
@@ -131,7 +132,7 @@ public record Acls(BucketSettings settings, PublicAccess access) {
             .setattr(AttributeChange.NONE.withMode(withoutEveryone(bucket)));
       }
     } else {
-      setOnObject(view, view.require(exchange.bucket(), exchange.key()), acl.equals(PUBLIC_READ));
+      setOnObject(view, exchange.bucket(), exchange.key(), acl.equals(PUBLIC_READ));
     }
     exchange.answer(200);
   }
@@ -150,12 +151,13 @@ public record Acls(BucketSettings settings, PublicAccess access) {
     }
   }
 
-  private static void setOnObject(ObjectStore view, StoredObject object, boolean isPublic)
+  private static void setOnObject(ObjectStore view, String bucket, String key, boolean isPublic)
       throws IOException {
-    if (isPublic != object.isPublic()) {
-      Attributes old = object.attributes();
-      view.setAttribute(
-          object, Attributes.HEADERS, old.storedHeaders(old.headersWithAcl(isPublic)));
+    StoredObject object = view.require(bucket, key);
+    Attributes old = object.attributes();
+    Map<String, String> wanted = old.headersWithAcl(isPublic, bucket, key);
+    if (!wanted.equals(old.headers())) {
+      view.setAttribute(object, Attributes.HEADERS, old.storedHeaders(wanted));
     }
   }
 

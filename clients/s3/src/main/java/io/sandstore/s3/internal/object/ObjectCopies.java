@@ -144,7 +144,10 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
         new Attributes(
                 replaces(exchange, "x-amz-metadata-directive")
                     ? given.headers()
-                    : old.headersWithAcl(given.headers().containsKey(Attributes.ACL)),
+                    : old.headersWithAcl(
+                        given.headers().containsKey(Attributes.ACL),
+                        exchange.bucket(),
+                        exchange.key()),
                 old.sums(),
                 replaces(exchange, "x-amz-tagging-directive") ? given.tags() : from.tags())
             .withEtag(source.etag());

@@ -34,12 +34,11 @@ public record ObjectMetadata(ObjectStore store) {
     Map<String, String> headers = new TreeMap<>();
     headers.put("content-type", MediaTypes.byDefault(key, attributes));
     attributes
-        .headers()
+        .headersWithoutAcl()
         .forEach(
             (name, value) ->
                 headers.put(
                     name.startsWith(Attributes.META) ? capitalized(name) : name, Uris.text(value)));
-    headers.remove(Attributes.ACL);
     return headers;
   }
 

@@ -92,20 +92,21 @@ public record Objects(
         }
       }
     }
-    headers.computeIfPresent(
-        Attributes.ACL, (_, acl) -> acl.equals(Attributes.PUBLIC_READ) ? acl : null);
     if (bytes > META_BYTES_MAX) {
       throw S3Error.METADATA_TOO_LARGE.with(
           "the metadata headers exceed the limit of " + META_BYTES_MAX + " bytes");
     }
+    boolean isPublic = Attributes.PUBLIC_READ.equals(headers.get(Attributes.ACL));
     return new Attributes(
-        headers, Map.of(), Tags.OF_OBJECT.parse(exchange.header("x-amz-tagging")));
+        new Attributes(headers, Map.of(), Map.of())
+            .headersWithAcl(isPublic, exchange.bucket(), exchange.key()),
+        Map.of(),
+        Tags.OF_OBJECT.parse(exchange.header("x-amz-tagging")));
   }
 
   private static void describe(Exchange exchange, StoredObject object) {
     MediaTypes.set(exchange, object.attributes());
-    object.attributes().headers().forEach(exchange::set);
-    exchange.response().getHeaders().remove(Attributes.ACL);
+    object.attributes().headersWithoutAcl().forEach(exchange::set);
     exchange
         .parameters()
         .forEach(

@@ -12,6 +12,7 @@ import io.sandstore.s3.internal.protocol.Operation;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
+import io.sandstore.s3.internal.store.Attributes.Acl;
 import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
@@ -90,17 +91,21 @@ public final class PublicReads {
     if (found.isEmpty()) {
       reportIfMissing(rules, bucket, key);
     }
-    return found.isPresent() && isPublished(found.get(), byPolicy.isPresent())
+    return found.isPresent() && isPublished(found.get(), bucket, key, byPolicy.isPresent())
         ? Optional.of(new ObjectCopies.Source(found.get(), view))
         : Optional.empty();
   }
 
-  /** A policy covers what the bucket guards, and not what has a private mode of its own. */
-  private boolean isPublished(StoredObject object, boolean byPolicy) throws IOException {
-    if (object.isPublic() || !byPolicy) {
-      return object.isPublic();
-    }
-    return !hides(object.file(), directories.load(ClusterPaths.parent(object.path())));
+  /**
+   * A policy covers what the bucket guards, and not what has a private mode of its own. Neither
+   * does an ACL that may have been set on another key.
+   */
+  private boolean isPublished(StoredObject object, String bucket, String key, boolean byPolicy)
+      throws IOException {
+    Acl acl = object.attributes().aclAt(bucket, key);
+    return acl == Acl.PUBLIC
+        || ((byPolicy || acl == Acl.UNBOUND)
+            && !hides(object.file(), directories.load(ClusterPaths.parent(object.path()))));
   }
 
   /** The entries of a passage are private only to keep out the users who pass through it. */
@@ -169,7 +174,10 @@ public final class PublicReads {
     try {
       objects
           .of(grant.get().view(exchange.bucket()))
-          .get(exchange, object -> isPublished(object, byPolicy.isPresent()));
+          .get(
+              exchange,
+              object ->
+                  isPublished(object, exchange.bucket(), exchange.key(), byPolicy.isPresent()));
       return true;
     } catch (S3Exception e) {
       if (e.error() == S3Error.NO_SUCH_KEY && listing(rules, exchange.key()).isEmpty()) {

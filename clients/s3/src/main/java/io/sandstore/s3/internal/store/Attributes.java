@@ -2,6 +2,7 @@ package io.sandstore.s3.internal.store;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.s3.internal.protocol.Checksums;
 import io.sandstore.s3.internal.protocol.Message;
 import io.sandstore.s3.internal.protocol.Sum;
@@ -20,7 +21,7 @@ import java.util.regex.Pattern;
  * What an object has beside its bytes, as extended attributes of its file: lines of a name, a colon
  * and a value, for people as well.
  *
- * @param headers as they are given back: content-type, x-amz-meta-... in lower case
+ * @param headers content-type, x-amz-meta-... in lower case, and the lines of the ACL
  * @param sums checksums in base64 by {@link Sum#header}, and other facts about the bytes. The
  *     cluster removes them when the file is written.
  * @param tags by their keys
@@ -37,6 +38,17 @@ public record Attributes(
   public static final String META = Message.META;
   public static final String ACL = "x-amz-acl";
   public static final String PUBLIC_READ = "public-read";
+
+  /** A line in {@link #HEADERS}: identifies the bucket and key that the ACL was set on. */
+  private static final String ACL_FOR = "x-acl-for";
+
+  /** The effect of an object's ACL at one key (decision 152). */
+  public enum Acl {
+    PRIVATE,
+    PUBLIC,
+    /** Public-read without a key, from release 0.5.0 or earlier. The object may be a copy. */
+    UNBOUND
+  }
 
   /** Kept as they come, beside those of users. */
   public static final Set<String> KEPT =
@@ -109,7 +121,7 @@ public record Attributes(
                 || headers.containsKey(META + "md5chksum")
                 || WholeFiles.overwrites(xattrs) > 0);
     // Whoever has the cluster mounted can write anything there: one file must not spoil a list.
-    headers.keySet().removeIf(name -> !isKept(name));
+    headers.keySet().removeIf(name -> !isKept(name) && !name.equals(ACL_FOR));
     sums.entrySet().removeIf(sum -> !Sum.isPossible(sum.getKey(), sum.getValue()));
     if (edited) {
       headers.keySet().removeIf(DESCRIBES_BYTES.asPredicate());
@@ -175,11 +187,37 @@ public record Attributes(
     return text.toString().getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Returns the headers with or without the public-read ACL. */
-  public Map<String, String> headersWithAcl(boolean isPublic) {
-    Map<String, String> changed = new TreeMap<>(headers);
-    changed.compute(ACL, (_, _) -> isPublic ? PUBLIC_READ : null);
+  /** Returns the headers that responses show: all but those of the ACL. */
+  public Map<String, String> headersWithoutAcl() {
+    Map<String, String> shown = new TreeMap<>(headers);
+    shown.keySet().removeAll(Set.of(ACL, ACL_FOR));
+    return shown;
+  }
+
+  /** Returns the headers with or without the public-read ACL for a key. */
+  public Map<String, String> headersWithAcl(boolean isPublic, String bucket, String key) {
+    Map<String, String> changed = headersWithoutAcl();
+    if (isPublic) {
+      changed.put(ACL, PUBLIC_READ);
+      changed.put(ACL_FOR, digestOf(bucket, key));
+    }
     return changed;
+  }
+
+  public Acl aclAt(String bucket, String key) {
+    if (!PUBLIC_READ.equals(headers.get(ACL))) {
+      return Acl.PRIVATE;
+    }
+    String setOn = headers.get(ACL_FOR);
+    if (setOn == null) {
+      return Acl.UNBOUND;
+    }
+    return setOn.equals(digestOf(bucket, key)) ? Acl.PUBLIC : Acl.PRIVATE;
+  }
+
+  /** A key itself can have 1,024 bytes, and line breaks. */
+  private static String digestOf(String bucket, String key) {
+    return HexFormat.of().formatHex(Digests.sha256(bucket + "/" + key));
   }
 
   /** Returns the lines of {@link #HEADERS} that give this object some headers. */

@@ -69,8 +69,4 @@ public record StoredObject(String path, FileStat file, Attributes attributes, bo
         ? Optional.ofNullable(attributes.sums().get(name))
         : Optional.empty();
   }
-
-  public boolean isPublic() {
-    return Attributes.PUBLIC_READ.equals(attributes.headers().get(Attributes.ACL));
-  }
 }
