@@ -147,6 +147,26 @@ unmounting() {
   start_mount
 }
 
+# One process writes and signals, because closing any descriptor of the file would flush it.
+unsynced_write() {
+  local writer deadline=$((SECONDS + 180))
+  # shellcheck disable=SC2016 # Perl's variables
+  perl -e '
+    open my $file, ">", shift or die "open: $!";
+    syswrite $file, "text" or die "write: $!";
+    kill TERM => @ARGV;
+    sleep;
+  ' $point/unsynced "$supervisor" &
+  writer=$!
+  while grep -q " $point " /proc/self/mounts; do
+    [ $SECONDS -lt $deadline ] || fail "SIGTERM did not unmount a busy mount"
+    sleep 1
+  done
+  [ "$(bin/sandstore cat /unsynced)" = text ] || fail "SIGTERM lost a write to an open file"
+  kill $writer
+  start_mount
+}
+
 check_mount() { bin/check-mount; }
 
 remount() { bin/sandstore umount $point && start_mount "$@"; }
@@ -233,7 +253,7 @@ start_node "$1"
 step "mounting"
 shift
 [ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_during_writes other_user port_after_kill \
-  write_back subdirectory full_quota read_only user_certificate unreserved_ports unmounting check_mount
+  write_back subdirectory full_quota read_only user_certificate unreserved_ports unmounting unsynced_write check_mount
 start_mount
 for name in "$@"; do
   step "$name"

@@ -188,24 +188,15 @@ public final class NfsMount implements Closeable {
     }
   }
 
-  /** Unmounts the directory, by force if it is in use, and stops the server. */
+  /** Stores what programs have written, unmounts even if in use, and stops the server. */
   @Override
   public synchronized void close() throws IOException {
     try (service;
         listener) {
       Optional<Path> directory = SYSTEM.directoryOf(secret);
       if (directory.isPresent()) {
-        unmount(directory.get());
+        SYSTEM.flushAndUnmount(directory.get(), SystemCommand::run);
       }
-    }
-  }
-
-  private static void unmount(Path directory) throws IOException {
-    try {
-      SYSTEM.unmount(directory, false, false);
-    } catch (IOException e) {
-      LOG.warn("unmounting by force, so unsynced writes may be lost: {}", e.getMessage());
-      SYSTEM.unmount(directory, true, true);
     }
   }
 }

@@ -15,14 +15,26 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** The operating system's commands and table for NFS mounts. It never accesses a mount point. */
+/**
+ * The operating system's commands and table for NFS mounts. It accesses a mount point only through
+ * commands, which have a time limit.
+ */
 public enum SystemMounts {
   LINUX,
   MACOS;
 
   /** An NFS mount of a cluster. Its export path is unique. */
   record Entry(String exportPath, Path directory) {}
+
+  /** Runs a command as {@link SystemCommand#run} does. */
+  interface Runner {
+    void run(List<String> command) throws IOException;
+  }
+
+  private static final Logger LOG = LoggerFactory.getLogger(SystemMounts.class);
 
   private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "[^/\\s]+)\\S*";
   private static final String LOOPBACK = Pattern.quote(RpcListener.ADDRESS);
@@ -116,12 +128,41 @@ public enum SystemMounts {
   }
 
   /**
+   * Unmounts a directory whose server is about to stop, by force if it is in use. That discards the
+   * kernel's dirty pages, so they are flushed first.
+   */
+  void flushAndUnmount(Path directory, Runner runner) throws IOException {
+    try {
+      unmount(directory, false, false, runner);
+    } catch (IOException e) {
+      LOG.warn("unmounting by force: {}", e.getMessage());
+      if (this == LINUX) { // macOS has flushed before it found the mount in use.
+        flush(directory, runner);
+      }
+      unmount(directory, true, true, runner);
+    }
+  }
+
+  private static void flush(Path directory, Runner runner) {
+    try {
+      runner.run(List.of("sync", "-f", directory.toString()));
+    } catch (IOException e) {
+      LOG.error("cannot flush {}, so unsynced writes may be lost: {}", directory, e.getMessage());
+    }
+  }
+
+  /**
    * Unmounts a directory. The kernel first commits what programs have written.
    *
    * @param lazily also while programs use it, which can continue; on macOS only with {@code force}
    * @param force also while programs use it, whose pending calls fail
    */
   public void unmount(Path directory, boolean lazily, boolean force) throws IOException {
+    unmount(directory, lazily, force, SystemCommand::run);
+  }
+
+  private void unmount(Path directory, boolean lazily, boolean force, Runner runner)
+      throws IOException {
     if (this == MACOS && lazily && !force) {
       throw new IllegalArgumentException("macOS has no lazy unmount: use --force, or omit --lazy");
     }
@@ -135,7 +176,7 @@ public enum SystemMounts {
     }
     command.add(directory.toString());
     try {
-      SystemCommand.run(command);
+      runner.run(command);
     } catch (IOException e) {
       throw new IOException(
           "cannot unmount %s: %s; if it is in use, stop the programs that use it or pass --force"

@@ -3,10 +3,14 @@ package io.sandstore.mount.internal.nfs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.mount.internal.rpc.RpcListener;
+import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SystemMountsTest {
 
@@ -51,6 +55,28 @@ class SystemMountsTest {
         .contains("hard", "locallocks", "nfc", "nosuid", "ro", "nordirplus")
         .noneMatch(option -> option.startsWith("deadtimeout"))
         .doesNotContain("tcp", "nolocks", "soft", "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void busyMountIsFlushedAndThenUnmountedByForce(boolean flushFails) throws IOException {
+    List<String> commands = new ArrayList<>();
+    SystemMounts.LINUX.flushAndUnmount(
+        Path.of("/d"),
+        command -> {
+          commands.add(String.join(" ", command));
+          if (command.getFirst().equals("sync") ? flushFails : !command.contains("-f")) {
+            throw new IOException("failed");
+          }
+        });
+    assertThat(commands).containsExactly("umount -i -c /d", "sync -f /d", "umount -i -c -f -l /d");
+  }
+
+  @Test
+  void idleMountIsUnmountedWithoutForce() throws IOException {
+    List<List<String>> commands = new ArrayList<>();
+    SystemMounts.LINUX.flushAndUnmount(Path.of("/d"), commands::add);
+    assertThat(commands).containsExactly(List.of("umount", "-i", "-c", "/d"));
   }
 
   @Test
