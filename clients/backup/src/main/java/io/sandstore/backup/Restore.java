@@ -27,6 +27,7 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.host.internal.BlockingCall;
@@ -218,9 +219,8 @@ public final class Restore {
           "cannot restore into %s: it is not empty; choose an empty directory or use --overwrite"
               .formatted(target));
     }
-    if (overwrite && !empty) {
-      protection.beforeReplacing(target);
-    }
+    Optional<Undo> undo =
+        overwrite && !empty ? protection.beforeReplacing(target) : Optional.empty();
     ExtendedAttributes xattrs = client.xattrs(target);
     long startMs = resumed.isPresent() ? resumed.get().startMs() : clusterTime(target);
     // After a restore that ran to its end, the target may have been in use for a long time.
@@ -229,9 +229,11 @@ public final class Restore {
     new RestoreMarker(name, startMs, keep == Keep.ALL).write(xattrs);
 
     boolean exact = options.contains(Option.EXACT_MODES);
-    ExistingEntries later = new ExistingEntries(client, keep, exact, startMs, log);
+    ExistingEntries later = new ExistingEntries(client, keep, exact, startMs, undo, log);
     ExistingEntries existing =
-        resumed.isPresent() ? later : new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
+        resumed.isPresent()
+            ? later
+            : new ExistingEntries(client, keep, exact, Long.MAX_VALUE, undo, log);
     RestoredDirectory top =
         existing.openTarget(target, empty, manifest.root().metadata().getAttributes());
     Job job =
@@ -438,6 +440,7 @@ public final class Restore {
     client.mkdirs(target, DefaultMode.PRIVATE_DIRECTORY);
     var handle = client.openDirectory(target);
     var top = new RestoredDirectory(handle, new TreePath(target), client.stat(target), false, true);
+    Optional<Undo> undo = Optional.empty();
     if (Attempts.run(() -> handle.lstat(names.getLast()), Errno.ENOENT)) {
       String present = top.path().resolve(names.getLast()).toString();
       if (!overwrite) {
@@ -446,16 +449,17 @@ public final class Restore {
             "cannot restore %s: it exists; choose another directory or use --overwrite"
                 .formatted(present));
       }
-      protection.beforeReplacing(present);
+      undo = protection.beforeReplacing(present);
     }
     boolean exact = options.contains(Option.EXACT_MODES);
     Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
-    ExistingEntries existing = new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
+    ExistingEntries existing = new ExistingEntries(client, keep, exact, Long.MAX_VALUE, undo, log);
     Job job =
         new Job(
             name, options, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
-    ExistingEntries later = overwrite ? existing : new ExistingEntries(client, keep, exact, 0, log);
+    ExistingEntries later =
+        overwrite ? existing : new ExistingEntries(client, keep, exact, 0, undo, log);
     return writeThroughOutages(job, top, existing, later, outages);
   }
 

@@ -35,7 +35,10 @@ public sealed interface Existing {
    * It stays until the new entry is complete, which inherits nothing. A directory with contents is
    * renamed, never deleted.
    *
+   * @param onlyOld a regular file fails with EEXIST or ENOENT instead of replacing anything but
+   *     this version of {@code old}
    * @param displaced receives the new name of such a directory
    */
-  record Replace(@Nullable FileStat old, Consumer<String> displaced) implements Existing {}
+  record Replace(@Nullable FileStat old, boolean onlyOld, Consumer<String> displaced)
+      implements Existing {}
 }

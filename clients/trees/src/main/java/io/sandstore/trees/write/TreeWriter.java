@@ -103,6 +103,10 @@ public final class TreeWriter {
     return switch (file.existing()) {
       case Existing.Keep _ -> atomic.exclusive();
       case Existing.Update policy -> atomic.replacing(policy.old()).keepingBits(policy.keptBits());
+      case Existing.Replace policy when policy.onlyOld() -> {
+        FileStat old = policy.old();
+        yield old == null || old.isDirectory() ? atomic.exclusive() : atomic.ifUnchanged(old);
+      }
       case Existing.Replace _ -> atomic;
       case Existing.Overwrite _ ->
           throw new IllegalArgumentException("a write in place is not atomic");

@@ -52,7 +52,9 @@ final class DirectoryReplay {
     this.client = parts.client;
     this.settings = settings;
     this.directory = directory.withEntries();
-    this.own = new ExistingEntries(client, ExistingEntries.Keep.FOREIGN, true, 0, parts.log);
+    this.own =
+        new ExistingEntries(
+            client, ExistingEntries.Keep.FOREIGN, true, 0, Optional.empty(), parts.log);
   }
 
   /**

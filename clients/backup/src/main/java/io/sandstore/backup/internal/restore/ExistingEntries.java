@@ -6,6 +6,8 @@ import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.rpc.PosixException;
@@ -15,6 +17,8 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,24 +55,33 @@ public final class ExistingEntries {
   private final Keep keep;
   private final boolean exactModes;
   private final long resumedSinceMs;
+  private final Optional<Undo> undo;
   private final RestoreLog log;
 
   /**
    * @param exactModes an existing path may get a wider mode
    * @param resumedSinceMs when the restore that is being resumed started, or {@code Long.MAX_VALUE}
+   * @param undo the snapshot of the target, if one was taken; files that it lacks are kept
    */
   public ExistingEntries(
-      SandstoreClient client, Keep keep, boolean exactModes, long resumedSinceMs, RestoreLog log) {
+      SandstoreClient client,
+      Keep keep,
+      boolean exactModes,
+      long resumedSinceMs,
+      Optional<Undo> undo,
+      RestoreLog log) {
     this.client = client;
     this.keep = keep;
     this.exactModes = exactModes;
     this.resumedSinceMs = resumedSinceMs;
+    this.undo = undo;
     this.log = log;
   }
 
   /** Returns these rules for a target in which this restore has written files since a time. */
   ExistingEntries writtenSince(long timeMs) {
-    return new ExistingEntries(client, keep, exactModes, Math.min(resumedSinceMs, timeMs), log);
+    return new ExistingEntries(
+        client, keep, exactModes, Math.min(resumedSinceMs, timeMs), undo, log);
   }
 
   /** Opens the directory that a backup is restored into. */
@@ -172,6 +185,7 @@ public final class ExistingEntries {
     Existing replace =
         new Existing.Replace(
             old,
+            undo.isPresent(),
             name ->
                 log.warn(at.path() + ": renamed the non-empty directory at this path to " + name));
     if (old == null) {
@@ -179,7 +193,26 @@ public final class ExistingEntries {
       return new Admitted(exclusive ? Existing.KEEP : replace, stored.metadata());
     }
     requireReplaceable(old, stored);
+    if (undo.isPresent() && !isSaved(undo.get(), at, old) && !hasOnlyRestoredData(old, stored)) {
+      throw new PosixException(
+          Errno.EEXIST, "was written during this restore; restore again to replace it");
+    }
     return new Admitted(replace, limited(at.path(), old, stored.metadata(), false));
+  }
+
+  /** Returns true if replacing an entry loses no data, because a snapshot has it. */
+  private boolean isSaved(Undo snapshot, Name at, FileStat old) throws IOException {
+    if (old.isDirectory() || old.ctimeMs() < snapshot.time().toEpochMilli()) {
+      return true; // A directory with entries is only renamed.
+    }
+    // The ctime also changes when the restore replaces another name of the file.
+    List<String> names = TreePath.names(at.path().toString());
+    List<String> below = names.subList(TreePath.names(snapshot.directory()).size(), names.size());
+    String path =
+        Snapshots.path(snapshot.directory(), snapshot.snapshot()) + "/" + String.join("/", below);
+    return Attempts.get(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR)
+        .filter(saved -> saved.size() == old.size() && saved.mtime().equals(old.mtime()))
+        .isPresent();
   }
 
   /** A file gets its name with all its data, and has a mode of its own until it has its time. */

@@ -99,15 +99,21 @@ public final class Protection {
     report(new Undo(directory, snapshot.name(), subject, snapshot.time(), true));
   }
 
-  /** Saves a directory before files in it are overwritten. */
-  public void beforeReplacing(String path) throws IOException {
+  /**
+   * Saves a directory before files in it are overwritten.
+   *
+   * @return empty if the snapshot is waived, and below feature level 13
+   */
+  public Optional<Undo> beforeReplacing(String path) throws IOException {
     if (isWaived() || !isLasting()) {
       before(path, path);
-      return;
+      return Optional.empty();
     }
     String directory = directoryAt(path);
     AutomaticSnapshots.Taken snapshot = take(directory, SnapshotPurpose.BEFORE_RESTORE, path);
-    report(new Undo(directory, snapshot.name(), path, snapshot.time(), false));
+    Undo undo = new Undo(directory, snapshot.name(), path, snapshot.time(), false);
+    report(undo);
+    return Optional.of(undo);
   }
 
   /**
