@@ -19,6 +19,9 @@ environment: laptop
 replicas: null
 # The number of a failed revision. It confirms that the upgrade after it is meant to shrink the cluster.
 shrinkAfter: null
+# The number of the revision that an upgrade creates. It confirms that this upgrade may replace nodes that keep the
+# only replica in memory, as with the profile kvcache.
+dropDataInRevision: null
 # The number of nodes that vote, 3 or 5. Default: unchanged, at first 3.
 voters: null
 # Memory per node in MiB: 640, 256 or 2048 by environment. The profile large needs at least 512.

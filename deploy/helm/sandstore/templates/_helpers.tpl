@@ -162,6 +162,15 @@ that is known to be new gets large. The result is stored, because each lookup is
 {{- if and $builtIn (not $builtIn.scales) }}true{{ end }}
 {{- end }}
 
+{{/* A digest of the nodes' pod template if replacing the pods loses the files; otherwise empty. */}}
+{{- define "sandstore.volatilePods" -}}
+{{- $profile := include "sandstore.profile" . }}
+{{- $oneReplica := or (hasSuffix "-r1" $profile) (and (eq $profile (include "sandstore.baseProfile" .)) (include "sandstore.builtIn" . | fromYaml).oneReplica) }}
+{{- if and (include "sandstore.sizes" . | fromYaml).cacheMb (or $oneReplica (eq (include "sandstore.replicas" .) "1")) }}
+{{- include "sandstore.workload" (list . "nodes" (include "sandstore.nodePod" .)) | fromYaml | toJson | sha256sum }}
+{{- end }}
+{{- end }}
+
 {{/* The number of nodes that bootstrap the cluster. Further ones join it. A custom profile may not support that. */}}
 {{- define "sandstore.founders" -}}
 {{- $most := ternary 3 7 (include "sandstore.builtIn" . | fromYaml | dig "scales" false) }}

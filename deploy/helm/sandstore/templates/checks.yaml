@@ -187,6 +187,10 @@
   {{- if and $recorded (ne $recorded $wanted) (lt $wanted 3) }}
     {{- fail (printf "replicas can change only to 3 or more, not %d" $wanted) }}
   {{- end }}
+  {{- $pods := include "sandstore.volatilePods" $ }}
+  {{- if and $pods (ne $pods (dig "metadata" "annotations" "sandstore.io/pods" "" .)) (ne (int64 $.Values.dropDataInRevision) (int64 $.Release.Revision)) }}
+    {{- fail (printf "this upgrade replaces the nodes, which loses all files: the cluster keeps one replica, in memory. To accept this, add --set dropDataInRevision=%d" $.Release.Revision) }}
+  {{- end }}
   {{- /* Kubernetes stops the last pod first, whatever the state of the others. */}}
   {{- if and $deployed (eq .status.currentRevision .status.updateRevision) (gt (int (.status.readyReplicas | default 0)) 0) }}
     {{- range until (sub (min $wanted $running) 1 | int) }}

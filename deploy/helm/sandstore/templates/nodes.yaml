@@ -9,6 +9,9 @@ metadata:
     sandstore.io/fixed: {{ include "sandstore.fixed" . | quote }}
     sandstore.io/choices: ENVIRONMENT={{ .Values.environment }} REPLICAS={{ include "sandstore.founders" . }}
     sandstore.io/nodes: {{ quote $replicas }}
+    {{- with include "sandstore.volatilePods" . }}
+    sandstore.io/pods: {{ quote . }}
+    {{- end }}
 spec:
   serviceName: sandstore-headless
   replicas: {{ $replicas }}

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Renders the chart without a cluster. It must yield the same objects as 'make k8s-build'. */
 @Tag("long")
@@ -290,6 +291,40 @@ class ChartTest {
       assertThat(upgrade(profile, profile, "cpus=4").succeeds().output())
           .contains("profile=" + profile)
           .doesNotContain("name: sandstore-convert", "sandstore.io/profile");
+    }
+  }
+
+  /** Renders an upgrade, as revision 1, of a release that was installed with other values. */
+  private Shell.Result upgradeFrom(String installed, String values) throws Exception {
+    Map<String, Object> set =
+        objects(installed).stream()
+            .filter(object -> object.get("kind").equals("StatefulSet"))
+            .filter(object -> text(".metadata.name", object).equals("sandstore"))
+            .findFirst()
+            .orElseThrow();
+    Map<String, Object> live =
+        Map.of(
+            "metadata", map(set, "metadata"),
+            "spec", Map.of("replicas", map(set, "spec").get("replicas")),
+            "status", Map.of("currentRevision", "a", "updateRevision", "a"));
+    String json = new ObjectMapper().writeValueAsString(live);
+    return templateFinding(Map.of("StatefulSet", json), installed + " " + values);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"profile=kvcache", "profile=chain-r1", "profile=relay replicas=1"})
+  void upgradeThatReplacesTheOnlyReplicaInMemoryNeedsConfirmation(String installed)
+      throws Exception {
+    upgradeFrom(installed, "cpus=4").fails("loses all files", "dropDataInRevision=1");
+    upgradeFrom(installed, "cpus=4 dropDataInRevision=2").fails("dropDataInRevision=1");
+    upgradeFrom(installed, "cpus=4 dropDataInRevision=1").succeeds();
+  }
+
+  @Test
+  void upgradeThatKeepsTheNodesOrAnotherReplicaNeedsNoConfirmation() throws Exception {
+    upgradeFrom("profile=kvcache", "s3.enabled=true").succeeds();
+    for (String profile : List.of("kvcache-r2", "chain", "raft-r1", "raft replicas=1")) {
+      upgradeFrom("profile=" + profile, "cpus=4").succeeds();
     }
   }
 

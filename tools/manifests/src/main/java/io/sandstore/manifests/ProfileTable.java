@@ -16,13 +16,16 @@ public final class ProfileTable {
         new StringBuilder(
             "# Generated from profiles/ by 'make k8s-generate', which overwrites edits.\n");
     for (String name : names.stream().sorted().toList()) {
-      Map<String, String> settings = NodeConfig.environment(Profile.named(name));
+      Profile profile = Profile.named(name);
+      Map<String, String> settings = NodeConfig.environment(profile);
       table.append(
-          "%s: {scales: %s, blocksInMemory: %s, metadataMb: %s}\n"
+          "%s: {scales: %s, blocksInMemory: %s, oneReplica: %s, metadataMb: %s}\n"
               .formatted(
                   name,
                   settings.containsKey("SANDSTORE_ELECTION_MS"),
                   settings.containsKey("SANDSTORE_MEMORY_MB"),
+                  profile.parts().stream()
+                      .anyMatch(part -> part.key().equals("replicas") && part.value().equals("1")),
                   settings.getOrDefault("SANDSTORE_METADATA_MB", "0")));
     }
     return table.toString();
