@@ -33,7 +33,7 @@ make_image() { # NAME KIND
     docker build -q -t "$1" "$ctx" >/dev/null ;;
   node)
     base_image
-    node=$(realpath "$(command -v node)")
+    node=$(realpath "$(type -P node)")
     mkdir -p "$ctx/root/usr/local/"{bin,lib}
     cp "$node" "$ctx/root/usr/local/bin/"
     ldd "$node" | awk '$1 ~ /^libatomic/ || ($3 ~ /^\// && $3 !~ /^(\/usr)?\/lib/) { print $3 }' | xargs -r cp -L -t "$ctx/root/usr/local/lib"
