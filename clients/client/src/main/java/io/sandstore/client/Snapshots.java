@@ -235,7 +235,7 @@ public final class Snapshots {
    * restores only that path.
    *
    * <p>Above 100,000 changed entries or 64 MiB of metadata it takes several commands, and is not
-   * atomic. Each one saves the directory first. If it fails midway, call it again.
+   * atomic. If it fails midway, call it again.
    *
    * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
    *     a subdirectory would lose a grant or quota

@@ -6,17 +6,14 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * A file or directory as one snapshot has it.
@@ -32,14 +29,12 @@ public record Version(Instant time, String path, FileStat stat) {
 
   /**
    * Looks a path up in its own snapshots and those of its ancestors, as far as the caller may read
-   * them. Returns the versions oldest first. A half-restored directory counts only if there is no
-   * other version.
+   * them. Returns the versions oldest first.
    */
   public static List<Version> all(SandstoreClient client, String given) throws IOException {
     String path = withRealParent(client, given);
     long live = find(client, path).map(FileStat::inode).orElse(0L);
     List<Version> versions = new ArrayList<>();
-    Set<String> inParts = new HashSet<>();
     OrderedTasks<Optional<Version>> lookups =
         OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(versions::add));
     for (String top = path; ; top = ClusterPaths.absoluteParent(top)) {
@@ -51,9 +46,6 @@ public record Version(Instant time, String path, FileStat stat) {
         }
         String inside = below.substring(removed.length()).replaceFirst("^/", "");
         String inSnapshot = ClusterPaths.join(Snapshots.path(top, snapshot.name()), inside);
-        if (SnapshotPurposes.isNameOfPart(snapshot.name())) {
-          inParts.add(inSnapshot);
-        }
         lookups.add(
             () ->
                 (inside.isEmpty() ? findEnterable(client, inSnapshot) : find(client, inSnapshot))
@@ -62,10 +54,6 @@ public record Version(Instant time, String path, FileStat stat) {
       }
       if (top.equals("/")) {
         lookups.finish();
-        if (versions.stream().anyMatch(version -> !inParts.contains(version.path))) {
-          versions.removeIf(
-              version -> version.stat.isDirectory() && inParts.contains(version.path));
-        }
         versions.sort(Comparator.comparing(Version::time));
         return versions;
       }

@@ -71,17 +71,6 @@ public final class SnapshotPurposes {
     };
   }
 
-  /** Returns the name of the snapshot that a later part of a restore takes. */
-  public static String nameOfPart(String undoName, int part) {
-    return undoName + "-part-" + part;
-  }
-
-  /** Returns true for a {@link #nameOfPart}. Such a snapshot has a half-restored tree. */
-  public static boolean isNameOfPart(String name) {
-    return name.startsWith(prefix(SnapshotPurpose.BEFORE_RESTORE))
-        && name.matches(".*-part-[0-9]+");
-  }
-
   /** Returns true if the snapshot has outlived the directory that it was taken of. */
   public static boolean isRelocated(TreeRecord snapshot) {
     return !snapshot.getRemovedPath().isEmpty();

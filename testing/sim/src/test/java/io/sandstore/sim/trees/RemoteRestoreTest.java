@@ -9,8 +9,6 @@ import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.Undo;
-import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.namespace.WalkLimits;
@@ -22,11 +20,9 @@ import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -208,44 +204,6 @@ class RemoteRestoreTest extends WriteBackFixture {
           assertThat(namesAndInodes()).hasSizeBetween(1, PART);
           restore();
           assertRevived();
-        });
-  }
-
-  /** With {@code removed}, the snapshot is that of a deleted directory, so there is no undo. */
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void writeBetweenTwoPartsIsKeptInASnapshot(boolean removed) throws Exception {
-    runWithTree(
-        "raft",
-        200,
-        () -> {
-          Protection protection = new Protection(client);
-          new TreeDelete(client, protection).remove("/t/d");
-          sleep(120);
-          limitWalks(4 * PART);
-          String name = removed ? protection.undos().getFirst().snapshot() : "s";
-          byte[] written = {1, 2, 3};
-          try (var other =
-              new SandstoreClient(cluster.begin("other"), ClientConfig.of(CalmCluster.seeds()))) {
-            cutAtPart(
-                3,
-                () -> {
-                  sleep(1);
-                  new WholeFiles(other)
-                      .publish("/t/d/000190", written, 0644, Map.of(), WholeFiles.NOTHING);
-                });
-            Optional<Undo> undo = new Snapshots(client).restore("/t", name, Undo.Mode.SNAPSHOT);
-            assertThat(undo.isEmpty()).isEqualTo(removed);
-            if (undo.isPresent()) {
-              assertThat(client.readdir(Snapshots.path("/t", undo.get().snapshot()))).isEmpty();
-            }
-          }
-          assertThat(client.readAll("/t/d/000190")).containsExactly(190);
-          List<byte[]> versions = new ArrayList<>();
-          for (Version version : Version.all(client, "/t/d/000190")) {
-            versions.add(client.readAll(version.path()));
-          }
-          assertThat(versions).contains(written);
         });
   }
 

@@ -41,15 +41,12 @@ public final class SnapshotRestore {
   /** Gets the time of the snapshot that a command has taken first. */
   private Consumer<Instant> saved = _ -> {};
 
-  /** The name of that snapshot; empty if the restore takes none. */
-  private String undoName = "";
-
   public SnapshotRestore(SandstoreClient client) {
     this(client, _ -> {});
   }
 
   /**
-   * @param notices gets a sentence for the user when a long wait or a restore in parts starts
+   * @param notices gets a sentence for the user when a long wait starts
    */
   public SnapshotRestore(SandstoreClient client, Consumer<String> notices) {
     this.client = client;
@@ -77,22 +74,23 @@ public final class SnapshotRestore {
         throw warnedIfFull(e, name);
       }
     } else if (replaced.isPresent() && !protection.isWaived()) {
-      undoName =
+      String saveAs =
           SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_RESTORE)
               + new AutomaticSnapshots(client).newSuffix();
-      op.setSaveAs(undoName);
+      op.setSaveAs(saveAs);
       saved =
-          time ->
-              protection.report(new Undo(replaced.get(), undoName, replaced.get(), time, false));
+          time -> protection.report(new Undo(replaced.get(), saveAs, replaced.get(), time, false));
     }
     try {
       restore(op);
     } catch (PosixException e) {
-      PosixException error = op.getSaveAs().isEmpty() ? e : Protection.withWaiver(e);
+      if (!op.getSaveAs().isEmpty()) {
+        throw Protection.withWaiver(e);
+      }
       List<Undo> undos = protection.undos();
       throw undos.isEmpty()
-          ? error
-          : extended(error, "to return to the previous state: " + undos.getLast().command());
+          ? e
+          : extended(e, "to return to the previous state: " + undos.getLast().command());
     }
   }
 
@@ -135,25 +133,11 @@ public final class SnapshotRestore {
     Outages outages = new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices);
     op.setAfter("");
     try {
-      int part = 1;
       do {
         op.setAfter(outages.get(() -> sendPart(op)).getResumeAfter());
-        if (!undoName.isEmpty() && !op.getAfter().isEmpty()) {
-          saveBefore(++part, op);
-        }
       } while (!op.getAfter().isEmpty());
     } catch (PosixException e) {
       throw explained(e, op);
-    }
-  }
-
-  /** Other clients can write between two parts, and the first snapshot lacks those changes. */
-  private void saveBefore(int part, RestoreSnapshot.Builder op) {
-    op.setSaveAs(SnapshotPurposes.nameOfPart(undoName, part));
-    saved = _ -> {}; // A half-restored tree is no way back.
-    if (part == 2) {
-      notices.accept(
-          "restoring in parts; 'sandstore history' finds the files that others write meanwhile");
     }
   }
 
@@ -176,6 +160,7 @@ public final class SnapshotRestore {
     while (true) {
       Outcome outcome = metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
       if (!outcome.getPostponed()) {
+        op.clearSaveAs(); // Only the first part saves.
         if (outcome.hasAttributes()) {
           saved.accept(Instant.ofEpochMilli(outcome.getValue()));
         }
