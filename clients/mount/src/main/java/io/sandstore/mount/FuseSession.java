@@ -44,7 +44,7 @@ final class FuseSession {
 
   private static final int BUFFER_BYTES = IO_BYTES_MAX + 4096;
   private static final int READERS = 4;
-  private static final String READER_NAME = "fuse ";
+  static final String READER_NAME = "fuse ";
 
   /** Requests up to this size are copied out, and their memory is free again. */
   private static final int SMALL_BYTES = 16 << 10;

@@ -55,9 +55,15 @@ class FuseSessionTest {
     }
   }
 
+  /** A reader that outlived its descriptor would read the next file that gets that number. */
   @AfterEach
-  void close() {
+  void close() throws InterruptedException {
     kernel.close(asking); // which ends the session
+    for (Thread thread : Thread.getAllStackTraces().keySet()) {
+      if (thread.getName().startsWith(FuseSession.READER_NAME)) {
+        assertThat(thread.join(Duration.ofSeconds(60))).as(thread.getName()).isTrue();
+      }
+    }
     kernel.close(served);
   }
 
