@@ -162,6 +162,25 @@ def test_private_name_looks_like_a_missing_one_until_it_is_shared(hub: Hub, name
     assert not hub.api.repo_exists(private)
 
 
+@pytest.mark.parametrize("change", ["delete", "revoke"])
+def test_downloads_by_id_end_with_a_deletion_or_revocation(hub: Hub, name: str, change: str) -> None:
+    private = name.replace("acme", "secret")
+    old = hub.publish(private, {"a": b"old"})["version"]
+    share = ("share", f"/hub/models/{private}", "consumer")
+    hub.cluster.run(*share)
+    hub.publish(private, {"a": b"new"})
+    url = f"{hub.endpoint}/{private}/resolve/{old}/a"
+    with httpx.Client(headers={"Authorization": f"Bearer {hub.token}"}) as client:
+        assert client.get(url).content == b"old"
+        command = ("model", "delete", private, old) if change == "delete" else (*share, "--revoke")
+        process = hub.start(*command)
+        while process.poll() is None:  # The gateway keeps remembering the version.
+            client.get(url)
+            time.sleep(0.01)
+        assert process.returncode == 0, process.communicate()
+        assert client.get(url).status_code in (403, 404)
+
+
 def test_revoked_token_stops_working(hub: Hub) -> None:
     token = hub.cluster.run("token", "add", "consumer").strip()
     url, headers = hub.endpoint + "/api/whoami-v2", {"Authorization": f"Bearer {token}"}

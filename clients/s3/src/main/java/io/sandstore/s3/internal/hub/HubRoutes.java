@@ -20,6 +20,8 @@ import io.sandstore.trees.model.VersionIndex.Version;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Answers the read routes of the Hugging Face Hub, with the permissions of the token's user.
@@ -35,11 +37,18 @@ public final class HubRoutes {
   private final HubTokens tokens;
   private final Objects objects;
 
+  /**
+   * The versions that a user has found in a repository's index within the last second, by ID. A
+   * download by ID then skips the index: opening the file detects a deletion or a revocation.
+   */
+  private final BucketSettings.Loader<Map<String, Version>> listed;
+
   public HubRoutes(SandstoreClient own, BucketSettings settings, Objects objects) {
     this.own = own;
     this.accounts = new AccountBook(own);
     this.tokens = new HubTokens(accounts, settings);
     this.objects = objects;
+    this.listed = settings.cached(_ -> new ConcurrentHashMap<>());
   }
 
   public void answer(HubRoute route, Exchange exchange) throws IOException {
@@ -53,17 +62,22 @@ public final class HubRoutes {
         Repository repository =
             new Repository(client, route.repository().orElseThrow(HubRoutes::noRepository));
         answer(
-            route,
-            exchange,
-            repository,
-            repository.visibleIndex().orElseThrow(HubRoutes::noRepository));
+            route, exchange, repository, listed.load(user + " " + repository.name().directory()));
       }
     }
   }
 
-  private void answer(HubRoute route, Exchange exchange, Repository repository, VersionIndex index)
+  private void answer(
+      HubRoute route, Exchange exchange, Repository repository, Map<String, Version> recent)
       throws IOException {
+    Version known = recent.get(route.revision());
+    if (known != null && route.action() == HubRoute.Action.RESOLVE) {
+      new VersionRequest(exchange, repository, known).download(route, objects);
+      return;
+    }
+    VersionIndex index = repository.visibleIndex().orElseThrow(HubRoutes::noRepository);
     Version version = index.find(route.revision()).orElseThrow(VersionRequest::noRevision);
+    recent.put(version.id(), version);
     VersionRequest request = new VersionRequest(exchange, repository, version);
     switch (route.action()) {
       case AUTH_CHECK -> send(exchange, JsonNodeFactory.instance.objectNode());
