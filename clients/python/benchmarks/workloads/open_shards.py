@@ -1,29 +1,20 @@
 """Times `from_shards` on a dataset of many samples whose indexes are stored."""
 
 import io
-import multiprocessing
-import resource
-import sys
 import tarfile
-import time
-from concurrent.futures import ProcessPoolExecutor
 
 import sandstore
 
 from .options import BUCKET, Options
+from .processes import measure_in_new_process
 from .result import Result
-
-_BYTES_PER_RSS_UNIT = 1 if sys.platform == "darwin" else 1024
 
 
 def run(options: Options) -> Result:
     per_shard = -(-options.samples // options.shards)
     prefix = f"open-{options.shards}x{per_shard}/"
     _create(prefix, options.shards, per_shard)
-    opens = []
-    for _ in range(1 + options.rounds):
-        with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
-            opens.append(process.submit(_open, prefix).result())
+    opens = [measure_in_new_process(_open, prefix) for _ in range(1 + options.rounds)]
     seconds, peak_bytes = zip(*opens, strict=True)
     result = Result(f"{options.shards} shards of {per_shard} samples")
     result.add("first open", "s", list(seconds[:1]))
@@ -56,10 +47,6 @@ def _create(prefix: str, shards: int, per_shard: int) -> None:
     client.put(BUCKET, marker, b"")
 
 
-def _open(prefix: str) -> tuple[float, int]:
-    """Returns the seconds for listing and opening the shards, and the process's peak memory."""
-    start = time.monotonic()
+def _open(prefix: str) -> None:
     client = sandstore.Client()
     sandstore.BatchDataset.from_shards(client, BUCKET, client.keys(BUCKET, prefix))
-    seconds = time.monotonic() - start
-    return seconds, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _BYTES_PER_RSS_UNIT

@@ -1,19 +1,15 @@
 """Times opening a billion windows of tokens, shuffling them and resuming in the middle of an epoch."""
 
-import multiprocessing
-import resource
 import sys
-import time
 from collections.abc import Iterator
-from concurrent.futures import ProcessPoolExecutor
 from itertools import islice
 from types import SimpleNamespace
 from typing import Any
 
 import sandstore
 
-from .open_shards import _BYTES_PER_RSS_UNIT
 from .options import BUCKET, Options
+from .processes import measure_in_new_process
 from .result import Result
 
 _WINDOWS = 1_000_000_000
@@ -26,10 +22,7 @@ def run(options: Options) -> Result:
     _create(prefix, options.shards)
     result = Result(f"{_WINDOWS} windows of {_LENGTH} tokens in {options.shards} files")
     for order in "streaming", "shuffled":
-        opens = []
-        for _ in range(1 + options.rounds):
-            with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
-                opens.append(process.submit(_resume, prefix, order).result())
+        opens = [measure_in_new_process(_resume, prefix, order) for _ in range(1 + options.rounds)]
         seconds, peak_bytes = zip(*opens[1:], strict=True)
         result.add(f"{order}: first minibatch", "s", list(seconds))
         result.add(f"{order}: peak resident memory", "MB", [max(peak_bytes) / 1e6])
@@ -50,10 +43,9 @@ def _create(prefix: str, files: int) -> None:
             store.cp_file(f"{BUCKET}/{first}", f"{BUCKET}/{other}")
 
 
-def _resume(prefix: str, order: str) -> tuple[float, int]:
-    """Returns the seconds from the listing to the first minibatch, and the process's peak memory."""
+def _resume(prefix: str, order: str) -> None:
+    """Lists and opens the files, and reads the first minibatch."""
     sys.modules["torch"] = None  # type: ignore[assignment]  # Its import is not what is measured.
-    start = time.monotonic()
     client = sandstore.Client()
     keys = client.keys(BUCKET, prefix)
     dataset = sandstore.TokenDataset(client, BUCKET, keys, _LENGTH, dtype="uint16", stride=1)
@@ -69,7 +61,6 @@ def _resume(prefix: str, order: str) -> tuple[float, int]:
         batch = dataset.__getitems__(next(iter(sampler)))
     if len(batch) != _BATCH_SIZE:
         raise ValueError(f"the minibatch has {len(batch)} windows, expected {_BATCH_SIZE}")
-    return time.monotonic() - start, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _BYTES_PER_RSS_UNIT
 
 
 class _Loader(SimpleNamespace):
