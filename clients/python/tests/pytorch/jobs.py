@@ -1,5 +1,6 @@
 """Runs code as the ranks of a job, with a model that records the samples of each minibatch."""
 
+import faulthandler
 import hashlib
 import json
 import multiprocessing
@@ -19,6 +20,10 @@ import sandstore
 from cluster import ROOT, free_port
 
 RATE = 0.01
+RUN_SECONDS_MAX = 150
+
+# PyTorch can deadlock if it frees a DistributedDataParallel after the process group has been destroyed.
+_UNTIL_EXIT = []
 
 # Seven minibatches on two ranks, of which the last is incomplete.
 SIZE = 6 * 64 + 22
@@ -114,9 +119,9 @@ class Job:
         try:
             for process in processes:
                 process.start()
-            deadline = time.monotonic() + 150
+            deadline = time.monotonic() + RUN_SECONDS_MAX
             if kill:
-                wait([processes[kill.rank].sentinel], 150)
+                wait([processes[kill.rank].sentinel], RUN_SECONDS_MAX)
             killed = bool(kill) and processes[kill.rank].exitcode == -signal.SIGKILL
             for process in [] if killed else processes:
                 process.join(max(0, deadline - time.monotonic()))
@@ -198,6 +203,7 @@ def _rank(directory, code, variables, kill_at, kill, environment):
     output = os.open(f"output-{rank}", os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
     for stream in (sys.stdout, sys.stderr):
         os.dup2(output, stream.fileno())
+    faulthandler.dump_traceback_later(RUN_SECONDS_MAX - 10, file=output)
     logs = {name: Path(f"{name}-{rank}").open("w", buffering=1) for name in ("steps", "rates", "validated")}  # noqa: SIM115
 
     class Model(torch.nn.Module):
@@ -257,6 +263,7 @@ def _rank(directory, code, variables, kill_at, kill, environment):
     kills.watch(rank, kill)
     given = {"model": model, "optimizer": optimizer, "scheduler": scheduler, "validate": validate}
     scope = {"os": os, "sys": sys, "torch": torch, "sandstore": sandstore} | given | variables
+    _UNTIL_EXIT.append(scope)
     exec(code, scope)
     if "model" in scope:
         print("weights", hashlib.sha256(next(model.parameters()).detach().numpy()).hexdigest(), flush=True)

@@ -99,7 +99,10 @@ def interrupt(hub: Hub, name: str, source: Path, how: signal.Signals) -> "subpro
     """Signals a publisher once it has stored its first file."""
     publisher = hub.start("model", "publish", "-q", "--parallel", "1", source, name)
     client, deadline = hub.cluster.client(), time.monotonic() + 60
-    while not list(client.keys("hub", f"models/{name}/files/new/")):
+    prefix = f"models/{name}/files/new/"
+    while not any(
+        key.removeprefix(prefix).isdigit() for key in client.keys("hub", prefix)
+    ):  # Not a partial one.
         assert time.monotonic() < deadline
     publisher.send_signal(how)
     return publisher
