@@ -238,7 +238,8 @@ public final class Snapshots {
    * atomic. If it fails midway, call it again.
    *
    * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
-   *     a subdirectory would lose a grant or quota
+   *     a subdirectory would lose a grant or quota; EEXIST, after restoring all other paths, if it
+   *     has kept files that were written between those commands
    */
   public void restore(String directory, String name) throws IOException {
     var _ = restore(directory, name, Undo.Mode.SNAPSHOT);

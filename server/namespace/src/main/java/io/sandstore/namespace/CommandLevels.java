@@ -94,7 +94,7 @@ public final class CommandLevels {
   }
 
   private static FeatureLevel of(RestoreSnapshot op) {
-    if (!op.getSaveAs().isEmpty()) {
+    if (!op.getSaveAs().isEmpty() || op.hasSavedIn()) {
       return RELEASE_0_6;
     }
     if (op.hasUndelete() || op.getAwaitDeletion()) {

@@ -164,6 +164,19 @@ class LargeReplacementTest {
     trees.ok(put("/t/kept", "x"), snapshot("/t", "s"));
     List<String> before = describe(trees, "/t", false);
     long kept = trees.inode("/t/kept").id();
+    change(files, random);
+    succeed(part(succeed(part("")).getResumeAfter()));
+    int interruptedAt = trees.log.size();
+
+    restoreInParts();
+    assertThat(describe(trees, "/t", false)).isEqualTo(before);
+    assertThat(trees.inode("/t/kept").id()).isEqualTo(kept);
+    if (seed == 1) {
+      RandomTrees.assertSameOnDisk(trees, disk, interruptedAt);
+    }
+  }
+
+  private void change(List<String> files, Random random) {
     for (String file : files) {
       switch (random.nextInt(6)) {
         case 0 -> trees.ok(unlink(file));
@@ -174,14 +187,38 @@ class LargeReplacementTest {
         default -> {}
       }
     }
-    succeed(part(succeed(part("")).getResumeAfter()));
-    int interruptedAt = trees.log.size();
+  }
 
-    restoreInParts();
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 4, 5})
+  void laterPartsKeepOnlyWhatAnotherClientWrote(int seed, @TempDir Path disk) throws IOException {
+    Random random = new Random(seed);
+    List<String> files = RandomTrees.fill(trees, "/t", 3 * LIMIT, random);
+    List<String> before = describe(trees, "/t", false);
+    trees.ok(snapshot("/t", "s"), mkdir("/t/zlinks"));
+    for (int i = 0; i < files.size(); i += 3) {
+      trees.ok(TestTrees.link(files.get(i), "/t/zlinks/" + i));
+    }
+    change(files, random);
+    Command.Builder next = part("").toBuilder();
+    next.getRestoreSnapshotBuilder().setSaveAs("undo");
+    Outcome outcome = succeed(next.build());
+    next.getRestoreSnapshotBuilder().clearSaveAs().setSavedIn(outcome.getAttributes().getInode());
+    trees.ok(put("/t/zz", "new"));
+    int restartAt = trees.log.size();
+
+    List<String> kept = new ArrayList<>();
+    while (!outcome.getResumeAfter().isEmpty()) {
+      next.getRestoreSnapshotBuilder().setAfter(outcome.getResumeAfter());
+      outcome = succeed(next.build());
+      kept.addAll(outcome.getKeptList());
+      trees.reap();
+    }
+    assertThat(kept).containsExactly("zz");
+    trees.ok(unlink("/t/zz"));
     assertThat(describe(trees, "/t", false)).isEqualTo(before);
-    assertThat(trees.inode("/t/kept").id()).isEqualTo(kept);
     if (seed == 1) {
-      RandomTrees.assertSameOnDisk(trees, disk, interruptedAt);
+      RandomTrees.assertSameOnDisk(trees, disk, restartAt);
     }
   }
 

@@ -131,14 +131,18 @@ public final class SnapshotRestore {
   private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
     // Only an undelete waits. A restore would discard what others have written during the outage.
     Outages outages = new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices);
+    KeptPaths kept = new KeptPaths();
     op.setAfter("");
     try {
       do {
-        op.setAfter(outages.get(() -> sendPart(op)).getResumeAfter());
+        Outcome part = outages.get(() -> sendPart(op));
+        part.getKeptList().forEach(kept::add);
+        op.setAfter(part.getResumeAfter());
       } while (!op.getAfter().isEmpty());
     } catch (PosixException e) {
       throw explained(e, op);
     }
+    kept.requireNone("restored");
   }
 
   private Outcome sendPart(RestoreSnapshot.Builder op) throws IOException {
@@ -160,7 +164,10 @@ public final class SnapshotRestore {
     while (true) {
       Outcome outcome = metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
       if (!outcome.getPostponed()) {
-        op.clearSaveAs(); // Only the first part saves.
+        if (!op.getSaveAs().isEmpty()) {
+          // Only the first part saves. A further snapshot might not fit into the heap.
+          op.clearSaveAs().setSavedIn(outcome.getAttributes().getInode());
+        }
         if (outcome.hasAttributes()) {
           saved.accept(Instant.ofEpochMilli(outcome.getValue()));
         }

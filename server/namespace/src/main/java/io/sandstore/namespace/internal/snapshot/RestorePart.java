@@ -1,11 +1,13 @@
 package io.sandstore.namespace.internal.snapshot;
 
 import io.sandstore.namespace.internal.effect.BoundedWalk;
+import io.sandstore.namespace.internal.effect.UnsavedData;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
@@ -25,8 +27,14 @@ import org.jspecify.annotations.Nullable;
  * TreeSync}. The client keeps the position, so an interrupted restore leaves nothing to clean up.
  *
  * <p>An undelete visits one path and what is below it, and only adds the names that are missing.
+ * The later parts of a restore keep the entries that have {@link UnsavedData}.
  */
 final class RestorePart {
+  /** A part ends at this number of kept paths, because its outcome lists them. */
+  private static final int KEPT_MAX = 100;
+
+  /** The heap for a path in the stored outcome, without its characters. */
+  private static final int KEPT_PATH_BYTES = 64;
 
   /** A directory of the snapshot and its live counterpart. */
   private final class Level {
@@ -112,6 +120,9 @@ final class RestorePart {
   /** The finished directories above that path. */
   private final List<Level> ancestors = new ArrayList<>();
 
+  private final UnsavedData unsaved;
+  private final List<String> kept = new ArrayList<>();
+
   private final String removedName;
   private long root;
   private String position = "";
@@ -125,6 +136,7 @@ final class RestorePart {
     this.sync = sync;
     this.op = op;
     this.removedName = removedName;
+    this.unsaved = new UnsavedData(state, op.getSavedIn());
     this.scope = names(removedName + "/" + op.getUndelete());
   }
 
@@ -147,8 +159,8 @@ final class RestorePart {
     return inode == null ? Map.of() : Map.of(key, inode);
   }
 
-  /** Restores the names after the position. Returns the last one, or "" if no more follow. */
-  String run(TreeRecord snapshot, Inode directory) {
+  /** Restores the names after the position. The outcome has the last one, unless no more follow. */
+  Outcome run(TreeRecord snapshot, Inode directory) {
     root = snapshot.getRoot();
     Inode top = tree.inode(root);
     seek(removedName.isEmpty() ? top : tree.inode(top.parent()), directory, op.getAfter());
@@ -163,7 +175,7 @@ final class RestorePart {
     List<Level> resumed = levels.stream().skip(1).toList();
     sync.planChanges(snapshot, this::plan);
     if (sync.awaitsDeletion()) {
-      return "";
+      return Outcome.getDefaultInstance();
     }
     Tree.checkPath(position);
     sync.reserve(3L * position.length()); // The outcome is stored.
@@ -172,14 +184,16 @@ final class RestorePart {
     resumed.forEach(this::keepTime);
     levels.forEach(this::correctLinks);
     ancestors.forEach(this::correctLinks);
-    return position;
+    return Outcome.newBuilder().setResumeAfter(position).addAllKept(kept).build();
   }
 
   private void seek(Inode top, Inode directory, String after) {
     String own = "";
     Inode source = top;
     Inode target = directory;
-    for (String name : (after + "/").split("/", -1)) {
+    boolean skipsLast = op.hasSavedIn() && after.endsWith("/");
+    String path = skipsLast ? after.substring(0, after.length() - 1) : after + "/";
+    for (String name : path.split("/", -1)) {
       levels.add(new Level(own, source, target, name));
       if (levels.size() == 1 && !removedName.isEmpty()) {
         source = name.equals(removedName) ? tree.inode(root) : null;
@@ -212,9 +226,11 @@ final class RestorePart {
         }
         continue;
       }
+      int keptBefore = kept.size();
       planName(level, name);
-      if (--left <= 0 || sync.isHalfFull()) {
-        position = path(level, name);
+      if (--left <= 0 || sync.isHalfFull() || kept.size() == KEPT_MAX || unsaved.isExhausted()) {
+        // The slash keeps the next part out of a kept directory.
+        position = path(level, name) + (kept.size() > keptBefore ? "/" : "");
         return;
       }
     }
@@ -250,6 +266,11 @@ final class RestorePart {
       }
       return;
     }
+    if (op.hasSavedIn() && present != null && wouldLoseData(wanted, present.inode())) {
+      kept.add(path(level, name));
+      sync.reserve(3L * kept.getLast().length() + KEPT_PATH_BYTES);
+      return;
+    }
     if (wanted == null) {
       sync.planRemoval(level.target, Objects.requireNonNull(present));
       return;
@@ -262,6 +283,15 @@ final class RestorePart {
       level.subdirectories++;
       levels.add(new Level(name, wanted.inode(), sync.takeDirectory(), ""));
     }
+  }
+
+  private boolean wouldLoseData(BoundedWalk.@Nullable Entry wanted, Inode present) {
+    boolean stays =
+        wanted != null
+            && wanted.inode().isDirectory()
+            && present.isDirectory()
+            && sync.matches(wanted, present);
+    return stays ? unsaved.isIn(present) : unsaved.isAtOrBelow(present);
   }
 
   /** A directory that an earlier part has created keeps the snapshot's time while it is filled. */

@@ -201,6 +201,7 @@ public final class SnapshotCommands {
     // A non-owner restores the contents alone, unless that would expose them.
     if (state.semantics().restoresTop()
         && !op.hasUndelete()
+        && !op.hasSavedIn() // The first part has restored it.
         && (state.caller.owns(directory) || Access.hidesMore(top, directory))) {
       sync.planTop(top, directory);
     }
@@ -247,8 +248,8 @@ public final class SnapshotCommands {
     return applyWhole(sync);
   }
 
-  private Outcome outcomeOfPart(TreeSync sync, String last) {
-    return sync.awaitsDeletion() ? postponed() : Outcome.newBuilder().setResumeAfter(last).build();
+  private Outcome outcomeOfPart(TreeSync sync, Outcome part) {
+    return sync.awaitsDeletion() ? postponed() : part;
   }
 
   private Outcome applyWhole(TreeSync sync) {
