@@ -14,7 +14,8 @@ public final class TreeRemoval {
    * links are not followed. The tree is saved in a snapshot first, unless it is empty or a cache.
    *
    * @throws IOException before anything is removed, if the caller may not remove an entry, or a
-   *     directory has a named snapshot
+   *     directory has a named snapshot; EEXIST, after removing all else, if a removal in steps has
+   *     kept files that were written after the snapshot
    */
   public static void remove(SandstoreClient client, String path) throws IOException {
     var _ = remove(client, path, Undo.Mode.SNAPSHOT);

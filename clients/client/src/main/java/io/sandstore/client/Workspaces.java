@@ -11,7 +11,6 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.client.internal.tree.TreeDelete;
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
@@ -314,7 +313,8 @@ public final class Workspaces {
       op.setInode(top).setPurge(mode == Undo.Mode.NO_SNAPSHOT);
     }
     Protection protection = new Protection(client, lasting ? mode : Undo.Mode.NO_SNAPSHOT);
-    IoTask discard = () -> metadata.mutate(Command.newBuilder().setDiscardClone(op));
+    Protection.Removal discard =
+        savedIn -> metadata.mutate(Command.newBuilder().setDiscardClone(op.setSavedIn(savedIn)));
     if (!Attempts.run(() -> protection.aroundRemoval(workspace, discard), Errno.E2BIG)) {
       new TreeDelete(client, protection).remove(workspace);
     }

@@ -17,10 +17,12 @@ import static io.sandstore.namespace.FeatureLevel.TREE_COPIES;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Write;
 
 /**
@@ -70,13 +72,13 @@ public final class CommandLevels {
           RECORD_LOSS ->
           RELEASE_0_4;
       case WRITE -> of(command.getWrite());
-      case UNLINK -> command.getUnlink().hasExpected() ? OBJECTS : BEFORE_LEVELS;
+      case UNLINK -> of(command.getUnlink());
       case DELETE_SNAPSHOT -> of(command.getDeleteSnapshot());
       case RESTORE_SNAPSHOT -> of(command.getRestoreSnapshot());
       case CLONE_TREE -> command.getCloneTree().getKeepBase() ? RELEASE_0_5 : RELEASE_0_3;
       case PROMOTE_CLONE -> of(command.getPromoteClone());
       case DISCARD_CLONE -> of(command.getDiscardClone());
-      case DELETE_TREE -> command.getDeleteTree().getPurge() ? RELEASE_0_6 : RELEASE_0_5;
+      case DELETE_TREE -> of(command.getDeleteTree());
       case REAP_ORPHANS -> of(command.getReapOrphans());
       case COMPOUND -> of(command.getCompound());
     };
@@ -87,6 +89,17 @@ public final class CommandLevels {
         op.getInlineRangesCount() > 0
             || op.getExtentsList().stream().anyMatch(block -> block.getRangesCount() > 0);
     return scatters || op.getTimeMs() != 0 ? RELEASE_0_4 : BEFORE_LEVELS;
+  }
+
+  private static FeatureLevel of(Unlink op) {
+    if (op.getSavedIn() != 0) {
+      return RELEASE_0_6;
+    }
+    return op.hasExpected() ? OBJECTS : BEFORE_LEVELS;
+  }
+
+  private static FeatureLevel of(DeleteTree op) {
+    return op.getPurge() || op.hasSavedIn() ? RELEASE_0_6 : RELEASE_0_5;
   }
 
   private static FeatureLevel of(DeleteSnapshot op) {
@@ -117,7 +130,7 @@ public final class CommandLevels {
   }
 
   private static FeatureLevel of(DiscardClone op) {
-    return op.getPurge() || op.getInode() != 0 ? RELEASE_0_6 : RELEASE_0_3;
+    return op.getPurge() || op.getInode() != 0 || op.getSavedIn() != 0 ? RELEASE_0_6 : RELEASE_0_3;
   }
 
   private static FeatureLevel of(ReapOrphans op) {
@@ -128,6 +141,9 @@ public final class CommandLevels {
   }
 
   private static FeatureLevel of(Compound op) {
+    if (op.getStepsList().stream().anyMatch(step -> step.getUnlink().getSavedIn() != 0)) {
+      return RELEASE_0_6;
+    }
     return op.getStepsList().stream().anyMatch(Compound.Step::hasLink) ? RELEASE_0_5 : RELEASE_0_3;
   }
 }

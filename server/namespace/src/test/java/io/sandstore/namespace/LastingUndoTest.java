@@ -25,8 +25,11 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -151,6 +154,50 @@ class LastingUndoTest {
     assertThat(snapshotsOf("/d")).containsExactly("s:");
     trees.ok(TestTrees.deleteSnapshot("/d/u", "named"), restore);
     assertThat(trees.inode("/d/.snapshots/b/f").size()).isOne();
+  }
+
+  private Command deleteSavedIn(String path, String snapshot) {
+    return command(
+        "delete_tree { location { path: '%s' } saved_in: %d }", path, trees.inode(snapshot).id());
+  }
+
+  @Test
+  void deleteRetakesOnlyTheCallersUndoSnapshotOfThatTree(@TempDir Path disk) throws IOException {
+    trees.ok(mkdir("/d"), mkdir("/d/t"), put("/d/t/f", "x"), undo("/d", "parent"));
+    trees.ok(as(7, undo("/d/t", "theirs")), undo("/d/t", "own"), put("/d/t/f", "later"));
+    trees.fails(
+        Errno.E2BIG,
+        deleteSavedIn("/d/t", "/d/.snapshots/parent"),
+        deleteSavedIn("/d/t", "/d/t/.snapshots/theirs"));
+    int restartAt = trees.log.size();
+
+    trees.ok(deleteSavedIn("/d/t", "/d/t/.snapshots/own"));
+    trees.reap();
+    assertThat(snapshotsOf("/d")).containsExactly("own:t", "parent:", "theirs:t");
+    assertThat(trees.inode("/d/.snapshots/own/f").size()).isEqualTo(5);
+    assertThat(trees.inode("/d/.snapshots/theirs/f").size()).isOne();
+    RandomTrees.assertSameOnDisk(trees, disk, restartAt);
+  }
+
+  @Test
+  void rejectedDeleteLeavesItsUndoSnapshotAsItIs() {
+    trees.ok(mkdir("/d"), undo("/d", "own"), put("/d/f", "later"), snapshot("/d", "named"));
+    long root = trees.inode("/d/.snapshots/own").id();
+    trees.fails(Errno.ENOTEMPTY, deleteSavedIn("/d", "/d/.snapshots/own"));
+    assertThat(trees.inode("/d/.snapshots/own").id()).isEqualTo(root);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "restore_snapshot { saved_in: 0 }",
+        "delete_tree { saved_in: 0 }",
+        "discard_clone { saved_in: 1 }",
+        "unlink { saved_in: 1 }",
+        "compound { steps { unlink { saved_in: 1 } } }"
+      })
+  void commandThatNamesAnUndoSnapshotNeedsLevel13(String text) {
+    assertThat(CommandLevels.of(command(text))).isEqualTo(FeatureLevel.RELEASE_0_6);
   }
 
   @Test

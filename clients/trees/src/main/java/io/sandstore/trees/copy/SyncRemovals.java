@@ -11,8 +11,10 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -26,6 +28,9 @@ final class SyncRemovals {
 
   /** Trees with schedules or snapshots. They need the protection, which is not thread-safe. */
   private final Set<Long> protectedTrees = ConcurrentHashMap.newKeySet();
+
+  /** The top of the undo snapshot, by the path of the target. */
+  private final Map<String, Long> snapshots = new HashMap<>();
 
   SyncRemovals(CopyContext context, CopyPlan plan, Protection protection) {
     this.context = context;
@@ -52,7 +57,7 @@ final class SyncRemovals {
       }
     }
     for (String top : tops) {
-      outages.run(() -> protection.before(top, top));
+      snapshots.put(top, outages.get(() -> protection.before(top, top)));
     }
   }
 
@@ -89,21 +94,26 @@ final class SyncRemovals {
     }
     NamedEntry entry = named(step);
     long inode = entry.stat().inode();
+    long savedIn =
+        step.kind() == CopyStep.Kind.LEFTOVER ? 0 : snapshots.getOrDefault(step.root().to(), 0L);
     if (!entry.stat().isDirectory() || protectedTrees.contains(inode)) {
-      remove(entry, protection, batch);
+      remove(entry, savedIn, protection, batch);
     } else if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
       workers.start(
           CopyContext.STREAM_WEIGHT,
-          () -> remove(entry, Protection.none(client), new StepBatch(client.parts())));
+          () -> remove(entry, savedIn, Protection.none(client), new StepBatch(client.parts())));
     } else {
       outages.run(
           () -> batch.rmdir(entry.parent(), entry.name(), inode, cause -> fail(entry, cause)));
     }
   }
 
-  private void remove(NamedEntry entry, Protection rules, StepBatch batch) throws IOException {
+  private void remove(NamedEntry entry, long savedIn, Protection rules, StepBatch batch)
+      throws IOException {
     outages.run(
-        () -> new TreeDelete(client, rules).remove(entry, batch, cause -> fail(entry, cause)));
+        () ->
+            new TreeDelete(client, rules)
+                .remove(entry, savedIn, batch, cause -> fail(entry, cause)));
   }
 
   private void fail(NamedEntry entry, PosixException cause) throws IOException {

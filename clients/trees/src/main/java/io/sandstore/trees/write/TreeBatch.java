@@ -47,7 +47,7 @@ public final class TreeBatch {
     String name = link.at().name();
     FileStat old = link.existing() instanceof Existing.Update policy ? policy.old() : null;
     if (old != null) {
-      outages.run(() -> steps.unlink(parent.inode(), name, old.inode(), _ -> {}));
+      outages.run(() -> steps.unlink(parent.inode(), name, old.inode(), 0, _ -> {}));
     }
     Result orAlone =
         new Result() {

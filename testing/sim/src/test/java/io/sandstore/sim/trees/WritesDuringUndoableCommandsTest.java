@@ -8,27 +8,40 @@ import io.sandstore.client.BatchWriter;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.tree.NamedEntry;
+import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.namespace.WalkLimits;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimNetwork;
 import io.sandstore.sim.WriteBackFixture;
+import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyOptions;
+import io.sandstore.trees.copy.CopyPlan;
+import io.sandstore.trees.copy.EntryFailures;
+import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Another client writes after a command has taken its undo snapshot. */
@@ -219,6 +232,179 @@ class WritesDuringUndoableCommandsTest extends WriteBackFixture {
           assertThat(names("/t")).containsExactly("b", "d", "w");
           assertThat(text("/t/d/59")).isEqualTo("old");
           assertThat(other.stat("/t/w").inode()).isEqualTo(other.stat("/t/b/f").inode());
+        });
+  }
+
+  private void afterSnapshot(Action meanwhile) {
+    after(header -> header.getMutate().getCommand().hasCreateSnapshot(), meanwhile);
+  }
+
+  private void writeInto(String directory) throws IOException {
+    overwrite(directory + "/07", "new");
+    overwrite(directory + "/created", "new");
+  }
+
+  /** Also checks the printed command, which finds the snapshot by its time. */
+  private void assertBringsBackTheWrites(Undo undo) throws Exception {
+    assertThat(names("/t")).doesNotContain(undo.path().substring("/t/".length()));
+    assertThat(Version.all(client, undo.path()))
+        .extracting(Version::time)
+        .containsExactly(undo.time());
+    sleep(120);
+    new Snapshots(client).restore(undo.directory(), undo.snapshot());
+    assertThat(text(undo.path() + "/07")).isEqualTo("new");
+    assertThat(text(undo.path() + "/created")).isEqualTo("new");
+    assertThat(text(undo.path() + "/08")).isEqualTo("old");
+  }
+
+  /** The tree is detached under the low limit, and removed entry by entry under the high one. */
+  @ParameterizedTest
+  @CsvSource({"raft, 40", "large, 40", "raft, 100000", "large, 100000"})
+  void deleteInOneCommandSavesLaterWrites(String profile, int walkLimit) throws Exception {
+    runWithTree(
+        profile,
+        () -> {
+          cluster.inspections().forEach(node -> WalkLimits.set(node.namespace(), walkLimit));
+          afterSnapshot(() -> writeInto("/t/d"));
+          assertBringsBackTheWrites(
+              TreeRemoval.remove(client, "/t/d", Undo.Mode.SNAPSHOT).getFirst());
+        });
+  }
+
+  @Test
+  void discardSavesLaterWrites() throws Exception {
+    runWithTree(
+        "raft",
+        () -> {
+          new Workspaces(client).clone("/t/d", "/t/w");
+          afterSnapshot(() -> writeInto("/t/w"));
+          assertBringsBackTheWrites(
+              new Workspaces(client).discard("/t/w", 0, Undo.Mode.SNAPSHOT).orElseThrow());
+        });
+  }
+
+  @Test
+  void deleteSavesADirectoryThatWasEmptyAtItsCheck() throws Exception {
+    runWithTree(
+        "raft",
+        () -> {
+          client.mkdirs("/t/e");
+          after(
+              header -> header.getAsk().getQuery().hasCheckDeletion(),
+              () -> overwrite("/t/e/f", "new"));
+          List<Undo> undos = TreeRemoval.remove(client, "/t/e", Undo.Mode.SNAPSHOT);
+          assertThat(undos).hasSize(1);
+          assertThat(text(Snapshots.path("/t", undos.getFirst().snapshot()) + "/f"))
+              .isEqualTo("new");
+          assertThat(names("/t")).containsExactly("d");
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void deleteInStepsKeepsAndListsLaterWrites(String profile) throws Exception {
+    runWithTree(
+        profile,
+        () -> {
+          new Quotas(other).setForDirectory("/t", 1 << 20, Quotas.UNLIMITED);
+          other.link("/t/d/00", "/t/d/link");
+          afterSnapshot(() -> writeInto("/t/d"));
+          assertKeeps(() -> TreeRemoval.remove(client, "/t/d"), "/t/d/07, /t/d/created");
+          assertThat(names("/t/d")).containsExactly("07", "created");
+          TreeRemoval.remove(client, "/t/d");
+          assertThat(names("/t")).isEmpty();
+        });
+  }
+
+  @Test
+  void deleteUnderASnapshotOfTheParentKeepsWrittenAndReplacedFiles() throws Exception {
+    runWithTree(
+        "raft",
+        () -> {
+          List<String> paths = List.of("/t/a", "/t/b", "/t/c", "/t/d");
+          for (String file : paths.subList(0, 3)) {
+            overwrite(file, "old");
+          }
+          afterSnapshot(
+              () -> {
+                overwrite("/t/a", "new");
+                overwrite("/next", "new");
+                other.rename("/next", "/t/b");
+                writeInto("/t/d");
+              });
+          List<Errno> errors = new ArrayList<>();
+          new TreeDelete(client).removeAll(paths, true, error -> errors.add(error.errno()));
+          assertThat(errors).containsExactly(Errno.EEXIST, Errno.EEXIST, Errno.EEXIST);
+          assertThat(names("/t")).containsExactly("a", "b", "d");
+          assertThat(names("/t/d")).containsExactly("07", "created");
+        });
+  }
+
+  @Test
+  void earlierRemovalsOfADeleteDoNotCountAsWrites() throws Exception {
+    runWithTree(
+        "raft",
+        () -> {
+          other.mkdirs("/t/d/inner");
+          other.link("/t/d/00", "/t/d/inner/link");
+          Protection protection = new Protection(client);
+          List<PosixException> errors = new ArrayList<>();
+          new TreeDelete(client, protection)
+              .removeAll(List.of("/t/d/inner", "/t/d"), true, errors::add);
+          assertThat(errors).isEmpty();
+          String outer = Snapshots.path("/t", protection.undos().getLast().snapshot());
+          assertThat(text(outer + "/inner/link")).isEqualTo("old");
+        });
+  }
+
+  @Test
+  void syncKeepsTheSurplusFilesThatAreWrittenAfterItsSnapshot() throws Exception {
+    runWithTree(
+        "raft",
+        () -> {
+          other.mkdirs("/source");
+          overwrite("/source/copied", "new");
+          overwrite("/t/a", "old");
+          other.link("/t/d/00", "/t/b");
+          afterSnapshot(
+              () -> {
+                overwrite("/t/a", "new");
+                writeInto("/t/d");
+              });
+          EntryFailures failures = new EntryFailures(_ -> {});
+          CopyOptions options = new CopyOptions(CopyOptions.Way.SYNC).delete(true);
+          Copier copier = new Copier(client, Copier.Direction.WITHIN, options, _ -> {}, failures);
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.plan(plan, "/source", "/t", true);
+            copier.run(plan);
+          }
+          assertThat(names("/t")).containsExactly("a", "copied", "d");
+          assertThat(names("/t/d")).containsExactly("07", "created");
+          assertThat(failures.count()).isEqualTo(2);
+        });
+  }
+
+  /** A client that writes back would otherwise complete the unlinks in its cache. */
+  @Test
+  void deleteByAClientThatWritesBackKeepsLaterWrites() throws Exception {
+    run(
+        () -> {
+          mount.create("a", 0644, "old");
+          mount.create("b", 0644, "old");
+          sync();
+          long savedIn = new Protection(client).before("/d", "/d");
+          overwrite("/d/a", "new");
+          mount.list("");
+          StepBatch steps = new StepBatch(client.parts());
+          List<Errno> errors = new ArrayList<>();
+          for (String path : List.of("/d/a", "/d/b")) {
+            NamedEntry file = NamedEntry.find(client.parts(), path);
+            new TreeDelete(client).remove(file, savedIn, steps, e -> errors.add(e.errno()));
+          }
+          steps.flush();
+          sync();
+          assertThat(errors).containsExactly(Errno.EEXIST);
+          assertThat(names("/d")).containsExactly("a");
         });
   }
 }

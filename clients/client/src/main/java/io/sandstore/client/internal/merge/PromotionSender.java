@@ -129,7 +129,7 @@ final class PromotionSender {
       // Files of the clone that are ignored, or lose a conflict, would be gone with it.
       AtomicReference<Optional<String>> snapshot = new AtomicReference<>(Optional.empty());
       Protection protection = new Protection(client, mode);
-      protection.aroundRemoval(plan.request.workspace(), () -> snapshot.set(send()));
+      protection.aroundRemoval(plan.request.workspace(), _ -> snapshot.set(send()));
       return new Landed(
           Objects.requireNonNull(snapshot.get()),
           List.copyOf(plan.scope.branches),

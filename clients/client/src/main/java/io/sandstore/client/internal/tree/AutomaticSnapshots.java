@@ -16,6 +16,7 @@ import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.RemoveSchedule;
 import io.sandstore.wire.SnapshotPurpose;
@@ -36,8 +37,8 @@ public final class AutomaticSnapshots {
   /** A snapshot of a directory that a walk has reached. */
   public record Found(TreeEntry directory, TreeRecord snapshot) {}
 
-  /** A snapshot that was just taken. */
-  record Taken(String name, Instant time) {}
+  /** A snapshot that was just taken, with the inode of its top directory. */
+  record Taken(String name, Instant time, long root) {}
 
   private final ClientParts parts;
 
@@ -60,8 +61,9 @@ public final class AutomaticSnapshots {
   Taken takeUndo(String directory, SnapshotPurpose purpose) throws IOException {
     long ttlMs = SnapshotPurposes.UNDO_LIFETIME.toMillis();
     CreateSnapshot op = SnapshotPurposes.request(location(directory), purpose, newSuffix(), ttlMs);
-    long timeMs = parts.metadata().copyTree(Command.newBuilder().setCreateSnapshot(op)).getValue();
-    return new Taken(op.getName(), Instant.ofEpochMilli(timeMs));
+    Outcome outcome = parts.metadata().copyTree(Command.newBuilder().setCreateSnapshot(op));
+    return new Taken(
+        op.getName(), Instant.ofEpochMilli(outcome.getValue()), outcome.getAttributes().getInode());
   }
 
   /** Takes a snapshot, and returns its name: the prefix of the purpose, and the suffix. */

@@ -3,7 +3,6 @@ package io.sandstore.client.internal.tree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
@@ -21,6 +20,10 @@ import java.util.Optional;
  * 124). If it cannot be taken, the caller must change nothing. A promotion and a snapshot restore
  * take theirs in the same command.
  *
+ * <p>A removal passes the inode of the snapshot's top as {@code saved_in}, so that it destroys
+ * nothing that other clients have written since. That number is 0 if no snapshot was taken, and
+ * below feature level 13.
+ *
  * <p>Use one instance for one command of a user. Not thread-safe.
  */
 public final class Protection {
@@ -30,6 +33,13 @@ public final class Protection {
 
     default void warn(String message) {}
   }
+
+  /** A command that removes a tree or changes nothing. */
+  public interface Removal {
+    void run(long savedIn) throws IOException;
+  }
+
+  private record Saved(Undo undo, long root) {}
 
   private static final Listener SILENT = new Listener() {};
 
@@ -81,14 +91,15 @@ public final class Protection {
    *
    * @param changed that directory; for anything else, its parent is saved
    * @param subject the path to report: that directory or one of its entries
+   * @return the top of the snapshot, or 0
    */
-  public void before(String changed, String subject) throws IOException {
+  public long before(String changed, String subject) throws IOException {
     if (isWaived()) {
-      return;
+      return 0;
     }
     if (!isLasting()) {
       scheduled.before(changed, subject);
-      return;
+      return 0;
     }
     String directory = directoryAt(changed);
     AutomaticSnapshots.Taken snapshot = taken.get(directory);
@@ -97,6 +108,7 @@ public final class Protection {
       taken.put(directory, snapshot);
     }
     report(new Undo(directory, snapshot.name(), subject, snapshot.time(), true));
+    return snapshot.root();
   }
 
   /**
@@ -106,7 +118,7 @@ public final class Protection {
    */
   public Optional<Undo> beforeReplacing(String path) throws IOException {
     if (isWaived() || !isLasting()) {
-      before(path, path);
+      var _ = before(path, path);
       return Optional.empty();
     }
     String directory = directoryAt(path);
@@ -120,10 +132,12 @@ public final class Protection {
    * Runs a command that removes a tree or changes nothing, after a snapshot of that tree. The
    * cluster moves the snapshot to the tree's parent.
    */
-  public void aroundRemoval(String tree, IoTask removal) throws IOException {
-    Optional<Undo> undo = isWaived() || !isLasting() ? Optional.empty() : Optional.of(ofTree(tree));
+  public void aroundRemoval(String tree, Removal removal) throws IOException {
+    Optional<Saved> saved =
+        isWaived() || !isLasting() ? Optional.empty() : Optional.of(ofTree(tree));
+    Optional<Undo> undo = saved.map(Saved::undo);
     try {
-      removal.run();
+      removal.run(saved.map(Saved::root).orElse(0L));
     } catch (PosixException e) {
       if (undo.isPresent() && e.errno() != Errno.ETIMEDOUT) {
         drop(undo.get(), e);
@@ -133,14 +147,21 @@ public final class Protection {
     undo.ifPresent(this::report);
   }
 
-  /** Saves a tree that will be removed, perhaps in steps. Needs feature level 13. */
-  void beforeRemoval(String tree) throws IOException {
-    if (!isWaived()) {
-      report(ofTree(tree));
+  /**
+   * Saves a tree that will be removed, perhaps in steps. Needs feature level 13.
+   *
+   * @return the top of the snapshot, or 0
+   */
+  long beforeRemoval(String tree) throws IOException {
+    if (isWaived()) {
+      return 0;
     }
+    Saved saved = ofTree(tree);
+    report(saved.undo);
+    return saved.root;
   }
 
-  private Undo ofTree(String tree) throws IOException {
+  private Saved ofTree(String tree) throws IOException {
     String parent = ClusterPaths.absoluteParent(tree.replaceFirst("(?<=[^/])/+\\z", ""));
     AutomaticSnapshots.Taken snapshot;
     try {
@@ -152,7 +173,8 @@ public final class Protection {
       }
       snapshot = take(parent, SnapshotPurpose.BEFORE_DELETE, tree);
     }
-    return new Undo(parent, snapshot.name(), tree, snapshot.time(), true);
+    return new Saved(
+        new Undo(parent, snapshot.name(), tree, snapshot.time(), true), snapshot.root());
   }
 
   private String directoryAt(String path) throws IOException {

@@ -69,7 +69,7 @@ public final class SnapshotRestore {
     RestoreSnapshot.Builder op = request(directory, name);
     if (replaced.isPresent() && !protection.isLasting()) {
       try {
-        protection.before(directory, directory);
+        var _ = protection.before(directory, directory);
       } catch (PosixException e) {
         throw warnedIfFull(e, name);
       }

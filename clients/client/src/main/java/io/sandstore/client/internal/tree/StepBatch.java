@@ -162,9 +162,15 @@ public final class StepBatch {
     add(new Step(Compound.Step.newBuilder().setSetAttributes(op), file, "", null, result));
   }
 
-  /** In a compound command, rejected with ESTALE if the name now has another inode. */
-  public void unlink(long parent, String name, long inode, Result result) throws IOException {
-    var op = Compound.Step.newBuilder().setUnlink(Unlink.getDefaultInstance()).setInode(inode);
+  /**
+   * In a compound command, rejected with ESTALE if the name now has another inode.
+   *
+   * @param savedIn rejected with EEXIST if this snapshot lacks the file's data; 0: not checked
+   */
+  public void unlink(long parent, String name, long inode, long savedIn, Result result)
+      throws IOException {
+    Unlink.Builder unlink = Unlink.newBuilder().setSavedIn(savedIn);
+    var op = Compound.Step.newBuilder().setUnlink(unlink).setInode(inode);
     add(new Step(op, existing(parent), name, null, result));
   }
 
@@ -174,12 +180,12 @@ public final class StepBatch {
     add(new Step(op, existing(parent), name, null, result));
   }
 
-  /** Removes a file or empty directory below the top of a walk. */
-  public void remove(TreeEntry entry, Result result) throws IOException {
+  /** Removes a file or empty directory below the top of a walk. See {@link #unlink}. */
+  public void remove(TreeEntry entry, long savedIn, Result result) throws IOException {
     if (entry.stat().isDirectory()) {
       rmdir(entry.parent(), entry.name(), entry.stat().inode(), result);
     } else {
-      unlink(entry.parent(), entry.name(), entry.stat().inode(), result);
+      unlink(entry.parent(), entry.name(), entry.stat().inode(), savedIn, result);
     }
   }
 

@@ -3,10 +3,14 @@ package io.sandstore.client.internal.tree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.Unlink;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +34,14 @@ public final class TreeDelete {
     void accept(PosixException cause) throws IOException;
   }
 
-  private record Checked(NamedEntry entry, DeletionCheck check) {}
+  /**
+   * @param savedIn the top of the undo snapshot, or 0
+   */
+  private record Checked(NamedEntry entry, DeletionCheck check, long savedIn) {
+    Checked withSnapshot(long root) {
+      return new Checked(entry, check, root);
+    }
+  }
 
   /** With more trees in one directory, a snapshot of that replaces one of each. */
   private static final int SAVED_SEPARATELY_MAX = 8;
@@ -74,13 +85,15 @@ public final class TreeDelete {
    * Removes an entry that a walk has found, with its contents. The caller has applied {@link
    * Protection#before} to the top of the walk. The call can be repeated after a timeout.
    *
+   * @param savedIn the result of that protection
    * @param steps receives the removal of anything but a directory; the caller flushes it
    */
-  public void remove(NamedEntry entry, StepBatch steps, Failures failures) throws IOException {
+  public void remove(NamedEntry entry, long savedIn, StepBatch steps, Failures failures)
+      throws IOException {
     try {
-      Checked checked = checked(entry);
+      Checked checked = checked(entry).withSnapshot(savedIn);
       if (checked.check.scheduledTtlMs() != 0 && !protection.isLasting()) {
-        protect(List.of(checked));
+        var _ = protect(List.of(checked));
       }
       remove(checked, steps, failures);
     } catch (PosixException e) {
@@ -97,16 +110,16 @@ public final class TreeDelete {
           entry.parent(),
           entry.name(),
           entry.stat().inode(),
-          cause -> retryIfReplaced(entry, cause, failures));
+          checked.savedIn,
+          cause -> retryIfReplaced(checked, cause, failures));
       return;
     }
     try {
-      if (!checked.check.byCluster() || !removeAtomically(entry)) {
-        if (checked.check.snapshots() > 0) {
-          new AutomaticSnapshots(client)
-              .releaseInside(entry.path(), entry.stat(), protection.isWaived());
-        }
-        SteppedDelete.remove(parts, entry);
+      if (!checked.check.expendable() || checked.savedIn != 0 || protection.isWaived()) {
+        removeTree(checked);
+      } else if (!Attempts.run(() -> removeTree(checked), Errno.EEXIST)) {
+        // Another client has filled the empty directory since the check.
+        removeTree(checked.withSnapshot(protection.beforeRemoval(entry.path())));
       }
     } catch (PosixException e) {
       if (e.errno() == Errno.ESTALE
@@ -116,6 +129,17 @@ public final class TreeDelete {
       throw entry.cannotRemove(e);
     }
     protection.reportDeleted(entry.path(), checked.check.snapshots());
+  }
+
+  private void removeTree(Checked checked) throws IOException {
+    NamedEntry entry = checked.entry;
+    if (!checked.check.byCluster() || !removeAtomically(checked)) {
+      if (checked.check.snapshots() > 0) {
+        new AutomaticSnapshots(client)
+            .releaseInside(entry.path(), entry.stat(), protection.isWaived());
+      }
+      SteppedDelete.remove(parts, entry, checked.savedIn);
+    }
   }
 
   /**
@@ -142,10 +166,7 @@ public final class TreeDelete {
     List<Checked> ready = new ArrayList<>();
     for (List<Checked> siblings : byParent.values()) {
       try {
-        if (recursive) {
-          protect(siblings);
-        }
-        ready.addAll(siblings);
+        ready.addAll(recursive ? protect(siblings) : siblings);
       } catch (PosixException e) {
         report(e, failures);
       }
@@ -154,7 +175,8 @@ public final class TreeDelete {
     for (Checked checked : ready) {
       try {
         if (ready.size() == 1 && !checked.entry.stat().isDirectory()) {
-          client.unlink(checked.entry.path()); // Unlike a step, it is audited with its path.
+          // Unlike a step, it is audited with its path.
+          unlink(MetadataClient.location(checked.entry.path()), checked.savedIn);
         } else {
           remove(checked, steps, failures);
         }
@@ -165,13 +187,19 @@ public final class TreeDelete {
     steps.flush();
   }
 
+  private void unlink(Location name, long savedIn) throws IOException {
+    Unlink.Builder op = Unlink.newBuilder().setLocation(name).setSavedIn(savedIn);
+    parts.metadata().mutate(Command.newBuilder().setUnlink(op));
+  }
+
   /** A step names an inode, but the user means whichever file has the name. */
-  private void retryIfReplaced(NamedEntry file, PosixException cause, Failures failures)
+  private void retryIfReplaced(Checked checked, PosixException cause, Failures failures)
       throws IOException {
+    NamedEntry file = checked.entry;
     PosixException error = cause;
     if (cause.errno() == Errno.ESTALE) {
       try {
-        client.directory(file.parent()).unlink(file.name());
+        unlink(MetadataClient.location(file.parent(), file.name()), checked.savedIn);
         return;
       } catch (PosixException e) {
         error = e;
@@ -203,47 +231,59 @@ public final class TreeDelete {
       if (check.scheduledTtlMs() != 0) {
         protection.requireNoDeletedTrees(entry);
       }
-      return new Checked(entry, check);
+      return new Checked(entry, check, 0);
     } catch (PosixException e) {
       throw entry.cannotRemove(e);
     }
   }
 
-  private void protect(List<Checked> siblings) throws IOException {
+  private List<Checked> protect(List<Checked> siblings) throws IOException {
     NamedEntry first = siblings.getFirst().entry;
     String subject = siblings.size() == 1 ? first.path() : first.directory();
     if (protection.isLasting()) {
-      save(siblings, subject);
-      return;
+      return save(siblings, subject);
     }
     long ttlMs = siblings.stream().mapToLong(each -> each.check.scheduledTtlMs()).max().orElse(0);
 
-    protection.before(first.directory(), subject);
+    var _ = protection.before(first.directory(), subject);
     if (ttlMs != 0) {
       protection.beforeScheduledTree(first.directory(), subject, Duration.ofMillis(ttlMs));
     }
+    return siblings;
   }
 
   /** A single file is all that its removal names, so only a schedule asks for more. */
-  private void save(List<Checked> siblings, String subject) throws IOException {
+  private List<Checked> save(List<Checked> siblings, String subject) throws IOException {
     List<NamedEntry> entries =
         siblings.stream().filter(each -> !each.check.expendable()).map(Checked::entry).toList();
     boolean onlyTrees = entries.stream().allMatch(entry -> entry.stat().isDirectory());
-    if (onlyTrees && entries.size() <= SAVED_SEPARATELY_MAX) {
-      for (NamedEntry tree : entries) {
-        protection.beforeRemoval(tree.path());
-      }
-    } else if (siblings.size() > 1
-        || !new Schedules(client).covering(entries.getFirst().directory()).isEmpty()) {
-      protection.before(entries.getFirst().directory(), subject);
+    boolean separately = onlyTrees && entries.size() <= SAVED_SEPARATELY_MAX;
+    long shared = 0;
+    if (!separately
+        && (siblings.size() > 1
+            || !new Schedules(client).covering(entries.getFirst().directory()).isEmpty())) {
+      shared = protection.before(entries.getFirst().directory(), subject);
     }
+    List<Checked> saved = new ArrayList<>();
+    for (Checked each : siblings) {
+      if (each.check.expendable()) {
+        saved.add(each);
+      } else {
+        saved.add(
+            each.withSnapshot(separately ? protection.beforeRemoval(each.entry.path()) : shared));
+      }
+    }
+    return saved;
   }
 
-  /** Returns false, with nothing removed, if the tree is too large for one command. */
-  private boolean removeAtomically(NamedEntry entry) throws IOException {
-    boolean purge = protection.isWaived() && protection.isLasting();
-    Command.Builder command =
-        Command.newBuilder().setDeleteTree(entry.toDeletion().toBuilder().setPurge(purge));
+  /** Returns false, with nothing removed, if one command cannot remove the tree. */
+  private boolean removeAtomically(Checked checked) throws IOException {
+    DeleteTree.Builder op = checked.entry.toDeletion().toBuilder();
+    op.setPurge(protection.isWaived() && protection.isLasting());
+    if (checked.savedIn != 0 || (checked.check.expendable() && !protection.isWaived())) {
+      op.setSavedIn(checked.savedIn);
+    }
+    Command.Builder command = Command.newBuilder().setDeleteTree(op);
     return Attempts.run(() -> parts.metadata().mutate(command), Errno.E2BIG, Errno.ENOSPC);
   }
 }

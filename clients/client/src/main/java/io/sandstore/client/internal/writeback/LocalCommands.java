@@ -87,7 +87,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
             : create(step.setSymlink(op), op.getLocation(), FileType.SYMLINK, 0777);
       }
       case UNLINK ->
-          command.getUnlink().hasExpected()
+          command.getUnlink().hasExpected() || command.getUnlink().getSavedIn() != 0
               ? null
               : remove(step.setUnlink(command.getUnlink()), command.getUnlink().getLocation());
       case RMDIR -> remove(step.setRmdir(command.getRmdir()), command.getRmdir().getLocation());

@@ -6,6 +6,7 @@ import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.SavedWeights;
 import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.snapshot.UndoableDelete;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -13,6 +14,8 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteTree;
+import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.ReapOrphans;
 import java.util.HashSet;
 import java.util.Map;
@@ -62,6 +65,9 @@ public final class SavingCost {
       changed.stream()
           .filter(id -> isDiscarded(state, id, touched, purge))
           .forEach(id -> saving.ignoreSnapshotsOf(id, caller, purge));
+      if (retakesSnapshot(state, command)) {
+        saving.expectSnapshot();
+      }
     }
     long bytes = 0;
     for (long inode : changed) {
@@ -81,6 +87,14 @@ public final class SavingCost {
         + (Weights.SAVED_ROW + 600) * touched.changed().size()
         + 160L * command.getMerge().getPiecesCount()
         + AffectedRows.heapBytes(state, true, command, operation.affectedRows(true), () -> {});
+  }
+
+  private static boolean retakesSnapshot(NamespaceState state, Command command) {
+    DeleteTree delete = command.getDeleteTree();
+    DiscardClone discard = command.getDiscardClone();
+    return command.hasDeleteTree()
+        ? UndoableDelete.retakes(state, delete.getLocation(), delete.getSavedIn())
+        : UndoableDelete.retakes(state, discard.getWorkspace(), discard.getSavedIn());
   }
 
   private static Access callerOf(NamespaceState state, Command command) {

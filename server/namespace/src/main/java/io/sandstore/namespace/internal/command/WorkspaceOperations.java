@@ -8,12 +8,14 @@ import io.sandstore.namespace.internal.effect.BoundedWalk;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.RecursiveDelete;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
+import io.sandstore.namespace.internal.effect.TreeDeletion;
 import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.snapshot.MergeDirectives;
 import io.sandstore.namespace.internal.snapshot.Promotions;
 import io.sandstore.namespace.internal.snapshot.SnapshotCommands;
+import io.sandstore.namespace.internal.snapshot.UndoableDelete;
 import io.sandstore.namespace.internal.snapshot.UndoableRestore;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -284,7 +286,10 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return effects.clones().discard(op);
+      new UndoableDelete(effects.state(), effects.snapshots())
+          .plan(op.getWorkspace(), op.getSavedIn(), () -> effects.clones().planDiscard(op))
+          .apply();
+      return Outcome.getDefaultInstance();
     }
 
     @Override
@@ -319,7 +324,15 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      new RecursiveDelete(effects.state(), effects.state().caller, op).apply(effects.names());
+      NamespaceState state = effects.state();
+      TreeDeletion deletion =
+          new UndoableDelete(state, effects.snapshots())
+              .plan(
+                  op.getLocation(),
+                  op.getSavedIn(),
+                  () -> new RecursiveDelete(state, state.caller, op).plan(effects.names()));
+      deletion.apply();
+      deletion.keepEmptiedPrefixes();
       return Outcome.getDefaultInstance();
     }
 

@@ -468,6 +468,9 @@ public final class Names {
     if (place.slash()) {
       throw place.notADirectory();
     }
+    if (op.getSavedIn() != 0 && new UnsavedData(namespace, op.getSavedIn()).isIn(inode)) {
+      throw new Refused(Errno.EEXIST, Reason.FILE_NOT_SAVED, place.name());
+    }
     unlink(place, inode);
     tree.touch(place.directory().id(), 0, nowMs());
     drop(inode);

@@ -15,19 +15,21 @@ import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 
-/** Checks and applies one {@code DeleteTree} (decision 97). */
+/** Checks and plans one {@code DeleteTree} (decision 97). */
 public final class RecursiveDelete {
   private final NamespaceState state;
   private final Access caller;
   private final Tree.Place place;
   private final BoundedWalk.Entry top;
   private final boolean purge;
+  private final boolean onlyIfExpendable;
 
   /** Resolves the top, and throws {@link Refused} unless the caller may remove its name. */
   public RecursiveDelete(NamespaceState state, Access caller, DeleteTree op) {
     this.state = state;
     this.caller = caller;
     this.purge = op.getPurge();
+    this.onlyIfExpendable = op.hasSavedIn() && op.getSavedIn() == 0;
     this.place = state.tree.resolve(op.getLocation(), false, caller);
     if (place.isBase()) {
       throw new Refused(Errno.EINVAL, Reason.DIRECTORY_NOT_REMOVABLE);
@@ -96,14 +98,16 @@ public final class RecursiveDelete {
     }
   }
 
-  public void apply(Names names) {
+  public TreeDeletion plan(Names names) {
+    if (onlyIfExpendable && !isExpendable()) {
+      throw new Refused(Errno.EEXIST, Reason.TREE_NOT_EXPENDABLE, place.name());
+    }
     var _ = check();
     TreeDeletion deletion = TreeDeletion.unchecked(state, names).purging(purge);
     deletion.add(place.directory(), top);
     if (deletion.isDeferred() && BoundedWalk.mayCountTowardOuterQuota(state, top.inode())) {
       throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());
     }
-    deletion.apply();
-    deletion.keepEmptiedPrefixes();
+    return deletion;
   }
 }

@@ -219,6 +219,11 @@ public enum Reason {
       400, "snapshot {} is of the removed directory {}: restore the directories above that first"),
   UNDO_SNAPSHOT_FAILED(401, "cannot take the snapshot that would undo this command"),
   CLONE_REPLACED(402, "{} is another clone than the expected one: it was created again"),
+  FILE_NOT_SAVED(
+      403,
+      "{} was written after the undo snapshot, and is kept; run the command again to remove it"),
+  TREE_NOT_SAVED(404, "the tree was written after its undo snapshot: remove it in steps"),
+  TREE_NOT_EXPENDABLE(405, "{} is no longer empty or a cache, and needs an undo snapshot"),
   SNAPSHOT_EXISTS(126, "snapshot {} exists"),
   SNAPSHOT_NAME_INVALID(127, "a snapshot's name must not be empty or contain '/'"),
   SNAPSHOT_NOT_OWNED(128, "cannot delete snapshot {}: another user created it"),

@@ -122,11 +122,10 @@ public final class CloneCommands {
             .build();
   }
 
-  public Outcome discard(DiscardClone op) {
+  public TreeDeletion planDiscard(DiscardClone op) {
     Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
     var _ = cloneAt(place, op.getInode());
-    planDeletion(place, new QuotaDemand(state.quotas), op.getPurge()).apply();
-    return Outcome.getDefaultInstance();
+    return planDeletion(place, new QuotaDemand(state.quotas), op.getPurge());
   }
 
   /**
