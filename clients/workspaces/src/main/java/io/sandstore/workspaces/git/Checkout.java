@@ -50,18 +50,22 @@ final class Checkout {
    */
   static Optional<String> gitDirectory(ClusterTree tree, String root) throws IOException {
     String path = ClusterPaths.join(root, Repositories.DOT_GIT);
-    if (tree.find(path).filter(FileStat::isFile).isPresent()) {
-      String pointer = new String(tree.read(path), UTF_8).strip();
-      if (!pointer.matches("gitdir: [^/\0][^\0]*")) {
-        return Optional.empty();
-      }
-      path = Path.of(root).resolve(pointer.substring("gitdir: ".length())).normalize().toString();
-    }
-    return Repositories.gitDirectory(path).isPresent()
-            && !path.startsWith("../")
-            && isDirectory(tree, path)
-        ? Optional.of(path)
+    Optional<String> directory =
+        tree.find(path).filter(FileStat::isFile).isPresent()
+            ? pointerTarget(root, new String(tree.read(path), UTF_8))
+            : Optional.of(path);
+    return directory.isPresent() && isDirectory(tree, directory.get())
+        ? directory
         : Optional.empty();
+  }
+
+  /** Returns the path that the file {@code .git} names, if it is in a git directory of the tree. */
+  static Optional<String> pointerTarget(String root, String contents) {
+    return Optional.of(contents.strip())
+        .filter(pointer -> pointer.matches("gitdir: [^/\0][^\0]*"))
+        .map(pointer -> Path.of(root).resolve(pointer.substring("gitdir: ".length())))
+        .map(path -> path.normalize().toString())
+        .filter(path -> Repositories.gitDirectory(path).isPresent() && !path.startsWith("../"));
   }
 
   /** Returns true if a path leads to a directory without passing a symbolic link. */

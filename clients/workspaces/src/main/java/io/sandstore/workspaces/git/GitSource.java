@@ -17,7 +17,10 @@ import java.util.regex.Pattern;
 public final class GitSource {
 
   private static final Pattern OUTSIDE_WORKTREE =
-      Pattern.compile("(?im)^\\s*worktree\\s*=\\s*\"?/");
+      Pattern.compile("(?im)(^|])\\h*worktree\\h*=\\h*\"?/");
+
+  /** Git cannot use a worktree with a longer path. */
+  private static final int LOCAL_PATH_CHARS_MAX = 4096;
 
   private GitSource() {}
 
@@ -49,7 +52,7 @@ public final class GitSource {
       throw refusal(
           source,
           "is a linked worktree or a submodule, whose commits would go to another repository");
-    } else if (OUTSIDE_WORKTREE.matcher(new String(tree.read(".git/config"), UTF_8)).find()) {
+    } else if (hasAbsoluteWorktree(new String(tree.read(".git/config"), UTF_8))) {
       throw refusal(source, "sets core.worktree to a directory outside it");
     } else if (found.containsKey(".git/worktrees")) {
       requireNoLinkedWorktree(tree, possibleWorktrees(tree));
@@ -57,17 +60,27 @@ public final class GitSource {
     return true;
   }
 
-  /** Git records a local path for each worktree. Any end of it may be its path in the tree. */
+  static boolean hasAbsoluteWorktree(String config) {
+    return OUTSIDE_WORKTREE.matcher(config).find();
+  }
+
   private static List<String> possibleWorktrees(ClusterTree tree) throws IOException {
     List<String> paths = new ArrayList<>();
     for (String name : subdirectories(tree, ".git/worktrees")) {
-      String local = new String(tree.read(".git/worktrees/" + name + "/gitdir"), UTF_8).strip();
-      for (String rest = local;
-          rest.endsWith("/.git");
-          rest = rest.substring(rest.indexOf('/') + 1)) {
-        if (!rest.matches("(?s)/.*|(.*/)?\\.\\.?/.*")) {
-          paths.add(rest);
-        }
+      paths.addAll(
+          relativeEnds(new String(tree.read(".git/worktrees/" + name + "/gitdir"), UTF_8)));
+    }
+    return paths;
+  }
+
+  /** Git records a local path for each worktree. Any end of it may be its path in the tree. */
+  static List<String> relativeEnds(String recorded) {
+    List<String> paths = new ArrayList<>();
+    for (String rest = recorded.strip();
+        rest.endsWith("/.git") && rest.length() <= LOCAL_PATH_CHARS_MAX;
+        rest = rest.substring(rest.indexOf('/') + 1)) {
+      if (!rest.matches("(?s)/.*|(.*/)?\\.\\.?/.*")) {
+        paths.add(rest);
       }
     }
     return paths;

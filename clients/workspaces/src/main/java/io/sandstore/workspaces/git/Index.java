@@ -20,15 +20,21 @@ record Index(NavigableMap<String, GitEntry> entries, Set<String> sparse, boolean
   /** The time, in seconds, and the size that a file had when git last looked at it. */
   record Recorded(long mtime, long size) {}
 
-  /** An entry of {@code git ls-files --debug} without flags. */
-  private static final Pattern PLAIN_ENTRY =
-      Pattern.compile("(?md)^([^\0\n]*)\0.*\n  mtime: (\\d+).*\n.*\n.*\n  size: (\\d+)\tflags: 0$");
+  /** The next entry of {@code git ls-files --debug -z}. A name may have line feeds. */
+  private static final Pattern ENTRY =
+      Pattern.compile(
+          "(?d)\\G([^\0]*)\0.*\n  mtime: (\\d+).*\n.*\n.*\n  size: (\\d+)\tflags: (\\w+)\n?");
 
   /** Leaves out the entries that git does not compare with their files. */
   static Map<String, Recorded> recorded(Git git) throws IOException {
-    return PLAIN_ENTRY
-        .matcher(git.run("ls-files", "--debug", "-z"))
+    return recorded(git.run("ls-files", "--debug", "-z"));
+  }
+
+  static Map<String, Recorded> recorded(String listing) {
+    return ENTRY
+        .matcher(listing)
         .results()
+        .filter(entry -> entry.group(4).equals("0"))
         .collect(
             Collectors.toMap(
                 entry -> entry.group(1),

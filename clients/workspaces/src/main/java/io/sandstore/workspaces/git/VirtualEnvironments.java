@@ -33,7 +33,7 @@ public final class VirtualEnvironments {
   private static final String KEY = "sandstore-roots = ";
 
   private static final Pattern ACTIVATED =
-      Pattern.compile("(?m)^\\s*(?:export )?VIRTUAL_ENV=[\"']?(/[^\"'\n]*)");
+      Pattern.compile("(?m)^\\h*(?:export )?VIRTUAL_ENV=[\"']?(/[^\"'\n]*)");
   private static final Pattern HAS_PATHS =
       Pattern.compile(
           "bin/[^/]+|lib/[^/]+/site-packages/([^/]+\\.(pth|egg-link)|_+editable[^/]*\\.py)");
@@ -82,14 +82,10 @@ public final class VirtualEnvironments {
     for (String directory : directories) {
       ClusterTree environment = new ClusterTree(agent, workspace.absolute(directory));
       String config = new String(environment.read(CONFIG), UTF_8);
-      List<String> roots =
-          config
-              .lines()
-              .filter(line -> line.startsWith(KEY))
-              .flatMap(line -> Stream.of(line.substring(KEY.length()).split("\t", -1)))
-              .collect(Collectors.toCollection(ArrayList::new));
+      List<String> roots = new ArrayList<>(roots(config));
       if (roots.isEmpty()) {
-        originalRoot(environment, directory).ifPresent(roots::add);
+        originalRoot(new String(environment.read("bin/activate"), UTF_8), directory)
+            .ifPresent(roots::add);
       }
       if (roots.isEmpty()) {
         requireNoEditableInstall(environment);
@@ -97,11 +93,7 @@ public final class VirtualEnvironments {
         rewrite(environment, pattern(roots), root);
         roots.remove(root);
         roots.addFirst(root);
-        String kept = config.replaceAll("(?m)^" + KEY + ".*\n?", "").stripTrailing();
-        replace(
-            environment,
-            CONFIG,
-            (kept + "\n" + KEY + String.join("\t", roots) + "\n").getBytes(UTF_8));
+        replace(environment, CONFIG, withRoots(config, roots).getBytes(UTF_8));
       }
       for (String name :
           roots.isEmpty() ? List.<String>of() : List.of("PATH", "VIRTUAL_ENV", "PYTHONPATH")) {
@@ -112,10 +104,22 @@ public final class VirtualEnvironments {
     }
   }
 
-  private static Optional<String> originalRoot(ClusterTree environment, String directory)
-      throws IOException {
-    Matcher activated = ACTIVATED.matcher(new String(environment.read("bin/activate"), UTF_8));
-    return Optional.of(activated)
+  static List<String> roots(String config) {
+    return config
+        .lines()
+        .filter(line -> line.startsWith(KEY))
+        .flatMap(line -> Stream.of(line.substring(KEY.length()).split("\t", -1)))
+        .filter(root -> !root.isEmpty())
+        .toList();
+  }
+
+  static String withRoots(String config, List<String> roots) {
+    String kept = config.replaceAll("(?m)^" + KEY + ".*\n?", "").stripTrailing();
+    return kept + "\n" + KEY + String.join("\t", roots) + "\n";
+  }
+
+  static Optional<String> originalRoot(String activateScript, String directory) {
+    return Optional.of(ACTIVATED.matcher(activateScript))
         .filter(Matcher::find)
         .map(found -> found.group(1))
         .filter(path -> path.endsWith("/" + directory) && path.length() > directory.length() + 1)
