@@ -91,10 +91,10 @@ public record DiskSetting(String diskClass, String path, long capacityBytes) {
         "the class of disk %s must be a word of at most 32 letters, digits and hyphens, not '%s'"
             .formatted(path, diskClass));
     require(
-        !path.matches("[~$\"'].*|.*\\$[{(].*"),
+        !path.matches("(?s)[~$\"'“‘„].*|.*\\$[{(].*"),
         "disk %s contains shell syntax that was not expanded: give the final path".formatted(path));
     require(
-        !path.matches(".*[\\s;:]([a-zA-Z][a-zA-Z0-9-]*=)?/.*"),
+        !path.matches("(?s).*[\\s;:]([a-zA-Z][a-zA-Z0-9-]*=)?/.*"),
         "'%s' looks like several disks, or a class without =: write hdd=/mnt/a,hdd=/mnt/b"
             .formatted(entry.strip()));
     long megabytes =
@@ -136,10 +136,12 @@ public record DiskSetting(String diskClass, String path, long capacityBytes) {
         "the directories %s and %s overlap: each disk needs its own".formatted(other, path));
   }
 
+  /** Returns the entry. A final slash keeps the end of a path from being read as a size. */
   @Override
   public String toString() {
     return (diskClass.isEmpty() ? "" : diskClass + "=")
         + path
+        + (path.matches("(?s).*(:\\s*\\d[^/:]*|\\p{javaWhitespace})") ? "/" : "")
         + (capacityBytes == 0 ? "" : ":" + (capacityBytes >> 20) + "MiB");
   }
 }

@@ -26,6 +26,12 @@ class DiskSettingTest {
         .allMatch(disk -> DiskSetting.of(disk.toString()).equals(disk));
   }
 
+  @Test
+  void pathThatEndsLikeASizeKeepsItsMeaningWhenItIsWrittenAgain() {
+    DiskSetting disk = DiskSetting.of("/mnt/pci:2000/");
+    assertThat(DiskSetting.of(disk.toString())).isEqualTo(new DiskSetting("", "/mnt/pci:2000", 0));
+  }
+
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
@@ -38,6 +44,8 @@ class DiskSettingTest {
         "fast disk=/a|must be a word",
         "/a:10|size of disk /a",
         "~/a|shell syntax",
+        "“/a”|shell syntax",
+        "hdd=‘/a’|shell syntax",
         "/a,/a/|overlap",
         "/a,/a/b|overlap",
         "data,/srv/log|overlap",

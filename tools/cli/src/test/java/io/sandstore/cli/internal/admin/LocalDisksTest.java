@@ -1,11 +1,14 @@
 package io.sandstore.cli.internal.admin;
 
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.config.DiskSetting;
 import io.sandstore.host.DiskMissingException;
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -52,6 +55,16 @@ class LocalDisksTest {
     LocalDisks disks = new LocalDisks(labeledDisk(), List.of());
     assertThatThrownBy(() -> disks.requireDataDirectory("n-0", true))
         .hasMessageContaining("is a disk for blocks");
+  }
+
+  @Test
+  void disksInAFileAreTheSameHoweverAnEditorSavedIt() throws IOException {
+    String saved = (char) 0xfeff + "# Disks\r\nSANDSTORE_DISKS\t=\t“ssd=data,\thdd=/a:2\tGiB” ";
+    for (Charset charset : List.of(UTF_8, UTF_16LE)) {
+      Path file = Files.writeString(root.resolve("node.env"), saved, charset);
+      assertThat(NodeConfigFile.settings(Map.of(), file.toString()))
+          .containsEntry("SANDSTORE_DISKS", "ssd=data,hdd=/a:2048MiB");
+    }
   }
 
   @Test
