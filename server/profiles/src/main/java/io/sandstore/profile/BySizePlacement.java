@@ -72,12 +72,14 @@ public final class BySizePlacement implements PlacementPolicy {
 
   private static Set<String> classes(String option, Map<String, String> options) {
     String value = options.getOrDefault(option, "");
-    if (!value.matches("[a-z0-9-]+( *, *[a-z0-9-]+)*")) {
+    Set<String> classes =
+        Stream.of(value.split(",", -1)).map(String::strip).collect(Collectors.toUnmodifiableSet());
+    if (!classes.stream().allMatch(each -> each.matches("[a-z0-9-]+"))) {
       throw new IllegalArgumentException(
           "%s must list classes of disks in lower case, such as ssd,nvme, not '%s'"
               .formatted(option, value));
     }
-    return Stream.of(value.split(" *, *")).collect(Collectors.toUnmodifiableSet());
+    return classes;
   }
 
   @Override

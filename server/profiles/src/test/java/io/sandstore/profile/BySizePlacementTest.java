@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,6 +10,7 @@ import io.sandstore.component.PlacementPolicy.Block;
 import io.sandstore.component.PlacementPolicy.Disk;
 import io.sandstore.component.PlacementPolicy.Node;
 import io.sandstore.replication.Profile;
+import java.nio.charset.Charset;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -69,6 +71,22 @@ class BySizePlacementTest {
     assertThat(policy("").rankNodes(LARGE, nodes))
         .extracting(Node::name)
         .containsExactly("slow", "both", "new", "fast");
+  }
+
+  @Test
+  void optionsAreTheSameHoweverAnEditorSavedThem() {
+    String saved =
+        (char) 0xfeff
+            + "log = raft\r\nblocks = files \r\nplacement\t=\t‘by-size’\t\r\n"
+            + "placement.small-kb = 2048 \r\nplacement.fast = “a\t,\tb”";
+    for (Charset charset : List.of(UTF_8, UTF_16LE)) {
+      var profile = ProfileFile.parse("mine.conf", "mine", saved.getBytes(charset));
+      var chosen = profile.components().placement().orElseThrow();
+      List<Disk> disks = List.of(disk("ssd", 0), disk("b", 2), disk("a", 1));
+      assertThat(chosen.provider().open(chosen.options()).rankDisks(LARGE, disks))
+          .extracting(Disk::name)
+          .containsExactly("a1", "b2", "ssd0");
+    }
   }
 
   @Test

@@ -28,6 +28,9 @@ class ProfileFuzzTest {
       blocks.fault = 'a b,c:%d # é'
       codec = zstd
       codec.level = "3" # Of 12
+      placement = by-size
+      placement.fast = ssd, nvme
+      placement.small-kb = 64
       SANDSTORE_RESERVE_MB = 96
       """;
 

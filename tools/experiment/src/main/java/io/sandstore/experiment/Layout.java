@@ -9,15 +9,17 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The disks of each node, from a substrate's keys {@code disks} and {@code emulate}. */
 record Layout(List<Layout.Entry> entries) {
 
   private static final int DISKS_MAX = 16;
   private static final String CLASS = "([a-z][a-z0-9-]{0,31})";
-  private static final Pattern ENTRY = Pattern.compile(CLASS + "(?: *= *(data|/.*))?");
+  private static final Pattern ENTRY = Pattern.compile(CLASS + "(?:\\h*=\\h*(data|/.*))?");
   private static final Pattern SPEED =
-      Pattern.compile(CLASS + " *= *([1-9][0-9]{0,4}) *MB/s +([0-9]{1,3}(?:\\.[0-9]{1,3})?) *ms");
+      Pattern.compile(
+          CLASS + "\\h*=\\h*([1-9][0-9]{0,4})\\h*MB/s\\h+([0-9]{1,3}(?:\\.[0-9]{1,3})?)\\h*ms");
 
   /**
    * An emulated device.
@@ -86,7 +88,7 @@ record Layout(List<Layout.Entry> entries) {
   }
 
   private static List<String> items(String list) {
-    return list.isBlank() ? List.of() : List.of(list.strip().split(" *, *", -1));
+    return list.isBlank() ? List.of() : Stream.of(list.split(",", -1)).map(String::strip).toList();
   }
 
   boolean isEmpty() {

@@ -1,8 +1,12 @@
 package io.sandstore.experiment;
 
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.text.TextFile;
+import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -58,6 +62,19 @@ class SubstrateTest {
     assertThat(layout.list(entry -> entry.name() + entry.directory()))
         .isEqualTo("hdd=disk-0/mnt/slow,ssd=data,nvme=disk-1");
     assertThat(layout.entries().getLast().speed()).contains(new Layout.Speed(900, 50));
+  }
+
+  @Test
+  void layoutIsTheSameHoweverAnEditorSavedIt() {
+    String saved =
+        (char) 0xfeff
+            + "type = ext4 \r\nmkfs = mkfs.ext4\t\r\ndisks\t=\thdd\t=\t/a\t,\tssd \r\n"
+            + "emulate = “ssd\t=\t9\tMB/s\t1\tms”";
+    for (Charset charset : List.of(UTF_8, UTF_16LE)) {
+      List<String> lines = TextFile.decode("mine", saved.getBytes(charset), 1000);
+      assertThat(Substrate.parse("mine", lines).layout())
+          .isEqualTo(layout("disks = hdd=/a,ssd", "emulate = ssd=9 MB/s 1 ms"));
+    }
   }
 
   @Test
