@@ -92,10 +92,10 @@ def line_table(data):
     return struct.pack(f"<I12s{len(offsets)}I", len(lines), data[:12], *offsets)
 
 
-def client_with(data, **tables):
-    """Returns a client for which every key has this data, with the tables of the routes in /v1/ml."""
+def client_with(data, others=(), **tables):
+    """Returns a client for which each key not in `others` has this data, with the tables of /v1/ml."""
     client = Client("http://127.0.0.1:1", access_key="key", secret_key="secret")
-    client._transport.attempt = _Gateway(data, tables).attempt
+    client._transport.attempt = _Gateway(data, dict(others), tables).attempt
     return client
 
 
@@ -107,14 +107,16 @@ class _Response(io.BytesIO):
 
 
 class _Gateway:
-    def __init__(self, data, tables):
+    def __init__(self, data, others, tables):
         self._data = data
+        self._others = others
         self._tables = tables
 
     def attempt(self, request):
         route = request.path.split("/")[3] if request.path.startswith("/v1/ml/") else None
         if request.method != "POST":
-            return _Response(self._tables[route] if route else self._data)
+            data = self._others.get(request.path.rpartition("/")[2], self._data)
+            return _Response(self._tables[route] if route else data)
         if route == "samples":
             return _Response(_tar.pack([]))  # No index is stored yet.
         items = json.loads(request.body)["in"]
@@ -124,6 +126,7 @@ class _Gateway:
     def _range(self, item):
         start, stop = item["start"], item["start"] + item["length"]
         assert 0 <= start < stop, "the gateway takes a length of -1 for the rest of the file"
-        if stop > len(self._data):
+        data = self._others.get(item["objname"], self._data)
+        if stop > len(data):
             raise SandstoreError("InvalidRange: the range ends after the file")
-        return self._data[start:stop]
+        return data[start:stop]

@@ -68,6 +68,7 @@ FILES = {
     "plain.jsonl.gz": as_lines,
     "0.json": as_array,
     "indented.json": lambda rows: MARK + as_array(rows, indent=2).replace(b"\n", b"\r\n") + b"\r\n",
+    "tabs.json": lambda rows: as_array(rows, indent="\t").replace(b"\n", b" \t\n"),
     "rows.json": lambda rows: b"[" + as_lines(rows, ",\n") + b"]",
     "array.json.gz": lambda rows: gzip.compress(as_array(rows)),
     "0.csv": as_csv,
@@ -138,6 +139,11 @@ def test_csv_takes_names_and_the_arguments_of_its_reader(client, bucket):
         ("0.csv", b'a,b\n1,"2\n3,4\n', "line 3: unexpected end of data"),
         ("0.csv", b"a,b\n1,2\n3\n", "line 3: the row has 1 fields"),
         ("0.csv", b"a,b\n1,2\na,b\n", "line 3 repeats the names"),
+        ("0.csv", (MARK + b"a,b\r\n1,2\r\n") * 2, "line 3 repeats the names"),
+        ("0.csv", (MARK + b'"a","b"\r\n1,2\r\n') * 2, "line 3 repeats the names"),
+        ("0.csv", "a,b\n1,\u201c2,3\u201d\n".encode(), "line 2: the row has 3 fields.*quoting"),
+        ("0.json", "[{\u201ca\u201d: 1}]".encode(), "malformed or truncated in the element at byte 1"),
+        ("0.json", "[\r\n1]".encode("utf-16"), "UTF-16"),
         ("0.csv", b"a,b\n1,\xe4\n", "line 2 is not UTF-8"),
         ("0.csv", b"a,a\n1,2\n", "repeat a name"),
         ("0.csv", b"a;b\n1;2\n", "pass the file's delimiter"),
@@ -221,6 +227,15 @@ def test_table_of_another_form_or_version_is_ignored():
     assert _chunks.Index.decode(zlib.compress(b"[2" + zlib.decompress(stored)[2:]), "json") is None
 
 
+@pytest.mark.parametrize(
+    "chunks",
+    [b"[0, 9], [-1]", b"[9, 9], [1]", b"[-1, 9], [1]", b"[0, 1, 2], [1, %d]" % (2**63 - 1), b"[" * 100_000],
+    ids=range(5),
+)
+def test_table_with_impossible_chunks_is_ignored(chunks):
+    assert _chunks.Index.decode(zlib.compress(b'[1, "json", %s, "lines"]' % chunks), "json") is None
+
+
 def test_stream_decompresses_each_file_once(client, bucket, small_chunks):
     client.put_many(
         bucket, {f"{n}.jsonl.gz": gzip.compress(as_lines(records(500, 500 * n))) for n in range(4)}
@@ -265,3 +280,49 @@ def test_array_gives_the_elements_that_json_finds_or_invalid_data(count, small_c
 
     seeds = [b'{"a": "\xc3\xa4]"}, 1.5e3 ,\n[2, null], "\\"" ]\n']
     fuzz(check, seeds, InvalidData, count, [b",", b"]", b"[", b'"', b" ", b"\n", b"12"])
+
+
+@sizes
+def test_csv_gives_the_rows_that_the_module_csv_finds_or_invalid_data(count, monkeypatch):
+    monkeypatch.setattr("sandstore._chunks.CHUNK_BYTES", 8)
+
+    def check(data):
+        found = list(CsvDataset(client_with(data), "b", ["k.csv"]))
+        names, *rows = [*filter(None, csv.reader(io.StringIO(data.decode("utf-8-sig"), newline="")))] or [[]]
+        assert found == [dict(zip(names, row, strict=True)) for row in rows]
+
+    seeds = [MARK + b'id,text\r\n1,"a ""b"",\r\nc"\r\n\r\n2,\xc3\xa4\r3,', b'text\none\n""\n"t\rwo"\n']
+    fuzz(check, seeds, InvalidData, count, [b",", b'"', b"\n", b"\r", b"\x0b", b"\xe2\x80\xa8", MARK])
+
+
+@sizes
+def test_compressed_jsonl_gives_the_value_of_each_line_or_invalid_data(count, monkeypatch):
+    monkeypatch.setattr("sandstore._chunks.CHUNK_BYTES", 8)
+
+    def check(text):
+        dataset = JsonlDataset(client_with(gzip.compress(b"0\n" + text)), "b", ["k.jsonl.gz"])
+        found = [dataset[index] for index in reversed(range(len(dataset)))]
+        lines = (line for line in text.split(b"\n") if line.strip(b" \t\r"))
+        assert repr(found[::-1]) == repr([0, *(json.loads(line.decode("utf-8-sig")) for line in lines)])
+
+    seeds = [b'{"text": "\xc3\xa4\\n"}\r\n \r\n' + MARK + b'[2.5, null]\n\n"a"']
+    fuzz(check, seeds, InvalidData, count, [b"\n", b"\r", b" ", b'"', b"[", b"[" * 5000, MARK])
+
+
+@sizes
+@pytest.mark.parametrize("key", ["lines.jsonl.gz", "objects.json", "rows.csv"])
+def test_table_with_a_valid_checksum_is_ignored_or_gives_its_rows_or_an_error(count, key):
+    data, kind = (TABLES / key).read_bytes(), JsonlDataset if "json" in key else CsvDataset
+
+    def check(table):
+        def stored(dataset, _):
+            index = _chunks.Index.decode(zlib.compress(table), dataset._form(0))
+            return {0: index} if index else {}
+
+        with mock.patch.object(kind, "_stored_indexes", stored):
+            dataset = kind(client_with(data, lines=line_table(data)), "b", [key])
+        indices = range(min(len(dataset), 100))
+        assert len(dataset.__getitems__(indices)) == len(indices)
+
+    words = [b"0", b"-9", b"1000", b"9" * 18, b"9223372036854775807", b"null", b"[]", b"[" * 5000]
+    fuzz(check, [zlib.decompress((TABLES / f"{key}.table").read_bytes())], SandstoreError, count, words)

@@ -85,8 +85,10 @@ def test_a_local_cluster_hides_the_current_context_but_not_a_named_one(save, mon
     assert settings(Client()) == A
 
 
-def test_a_chosen_context_precedes_a_local_cluster(save):
-    (save("version = 2\nchosen = true\n" + LOCAL).parent / ".cluster").mkdir()
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("choice", ["chosen = true\n", "chosen\t=\t\u201ctrue\u201d \r\n"])
+def test_a_chosen_context_precedes_a_local_cluster(save, choice, encoding):
+    (save("version = 2\n" + choice + LOCAL, encoding).parent / ".cluster").mkdir()
     assert settings(Client()) == A
 
 
@@ -106,11 +108,12 @@ def test_a_pickled_client_keeps_its_cluster(save):
         (LOCAL + "s3_secret_key = hunter2", "line 6: s3_secret_key is set twice"),
         (LOCAL + "certs = 'hunter2", "line 6: quotes"),
         (LOCAL + "[A]", "defined twice"),
+        ("version = 2\nchosen = True\n" + LOCAL, "line 2: chosen must be true or false"),
         ("current = b\n[a]", "no context 'b'"),
         ("current = a\n[a]\ntarget = h", "context 'a' has no S3 endpoint"),
         ("#" * ((1 << 20) + 1), "exceeds the limit"),
     ],
-    ids=range(9),
+    ids=range(10),
 )
 def test_a_bad_file_is_reported_without_its_secrets(save, text, message):
     save(text)

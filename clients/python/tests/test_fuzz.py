@@ -1,4 +1,4 @@
-"""Fuzzes the parsers of token files, JSONL files, indexes and digests. Parquet is in pytorch/."""
+"""Fuzzes the parsers of token files, JSONL files, indexes, digests and pointers. Parquet is in pytorch/."""
 
 import json
 import re
@@ -9,6 +9,7 @@ import pytest
 
 from fuzzing import client_with, fuzz, line_table, sizes
 from sandstore import BatchDataset, InvalidData, InvalidResponse, JsonlDataset, SandstoreError, TokenDataset
+from sandstore._checkpoints import Checkpoints
 from sandstore._digests import Chunk, Digests, encode
 from sandstore._shards import _scan
 from shards import tar
@@ -70,6 +71,31 @@ def test_number_beyond_int64_is_invalid_data(header, message):
     data = b"\x93NUMPY\x01\x00" + struct.pack("<H", len(header)) + header + b"\xff" * 8
     with pytest.raises(InvalidData, match=message):
         TokenDataset(client_with(data), "b", ["k"], 1)[0]
+
+
+@sizes
+def test_llm_c_file_gives_the_tokens_after_its_header_or_invalid_data(count):
+    def check(mutant):
+        data = struct.pack("<I", 20240520) + mutant[:8].ljust(1020, b"\0") + mutant[8:]
+        tokens = [each[0] for each in read_all(TokenDataset(client_with(data), "b", ["k.bin"], 1))]
+        assert len(tokens) == int.from_bytes(data[8:12], "little")
+        assert mutant[8:] in (struct.pack(f"<{len(tokens)}{code}", *tokens) for code in "IH")
+
+    seeds = [struct.pack("<II", 1, tokens) + bytes(range(8)) for tokens in (2, 4)]
+    fuzz(check, seeds, InvalidData, count)
+
+
+@sizes
+def test_index_of_megatron_gives_the_type_of_the_tokens_or_invalid_data(count):
+    def check(mutant):
+        data = b"MMIDIDX\0\0" + mutant
+        tokens = bytes(range(128, 144))
+        client = client_with(tokens, others={"k.idx": data})
+        found = [each[0] for each in read_all(TokenDataset(client, "b", ["k.bin", "k.idx"], 1))]
+        code = {1: "B", 2: "b", 3: "h", 4: "i", 5: "q", 8: "H"}[data[17]]
+        assert struct.pack(f"<{len(found)}{code}", *found) == tokens
+
+    fuzz(check, [struct.pack("<QBQ", 1, code, 2) for code in (1, 2, 3, 4, 5, 8)], InvalidData, count)
 
 
 @sizes
@@ -139,3 +165,16 @@ def test_digests_with_a_valid_checksum_plan_a_whole_part_or_are_rejected(count):
                     assert at[copy.source + start - copy.start] == chunk
 
     fuzz(check, [encode("0.distcp", "etag", chunks[::-1])[:-4]], ValueError, count, _JSON_WORDS)
+
+
+@sizes
+def test_pointer_of_a_run_gives_only_directories_of_that_run_or_is_rejected(count):
+    def check(data):
+        run = Checkpoints(client_with(data), "b", "run")
+        for each in *run.committed(), *run.milestones(), *run.set_aside():
+            assert re.fullmatch(f"run/step-0*{each.step}/[0-9a-f]{{32}}/", each.prefix)
+
+    first, second, third = (f"step-{step}/{'a' * 32}/" for step in (1, 2, 3))
+    pointer = {"version": 2, "checkpoints": [first, second], "attempts": [], "sequence": 4}
+    pointer |= {"milestones": [first], "set_aside": [third], "rewinds": ["a"]}
+    fuzz(check, [json.dumps(pointer).encode()], SandstoreError, count, [*_JSON_WORDS, b"../"])

@@ -11,6 +11,7 @@ import pytest
 from test_segments import Source, in_order
 
 from fakes import Numbers, streaming_loader
+from fuzzing import fuzz, sizes
 from sandstore import DatasetChanged, MixedDataset
 from sandstore._files import File, FileDataset, Record
 from sandstore._segments import Segment
@@ -282,6 +283,18 @@ def test_stored_state_of_version_2_resumes_with_the_same_batches():
     stored = json.loads((FORMATS / "stream-state-v2.json").read_text())
     batches, _ = run(stored_mixture(), (1, 6, 0), stored["state"])
     assert [f"{key}{number}" for key, number in flat(batches)] == stored["next"].split()
+
+
+@sizes
+@pytest.mark.parametrize("field", ["plan", "files"])
+def test_corrupt_state_resumes_with_the_same_batch_or_is_rejected(count, field):
+    stored = json.loads((FORMATS / "stream-state-v2.json").read_text())
+
+    def check(text):
+        batches, _ = run(stored_mixture(), (1, 6, 0), stored["state"] | {field: text.decode("latin-1")}, 1)
+        assert [f"{key}{number}" for key, number in flat(batches)] == stored["next"].split()[:6]
+
+    fuzz(check, [stored["state"][field].encode()], ValueError, count, [b"\n", b" ", b"="])
 
 
 def stored_mixture():

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from . import _batch_reads, _signatures
@@ -68,10 +69,12 @@ class Index(NamedTuple):
     @classmethod
     def decode(cls, stored: bytes, form: str) -> "Index | None":
         """Returns None if the index is absent or malformed, or has another version or form."""
-        with suppress(zlib.error, ValueError, TypeError, OverflowError):
+        with suppress(zlib.error, ValueError, TypeError, OverflowError, RecursionError):
             version, own, bounds, rows, details = json.loads(zlib.decompress(stored))
             if (version, own, len(bounds)) == (_VERSION, form, len(rows) + 1):
-                return cls(array("q", bounds), array("q", rows), details)
+                rising = all(start < stop for start, stop in pairwise([-1, *bounds]))
+                if rising and min(rows, default=0) >= 0 and sum(rows) < 1 << 63:
+                    return cls(array("q", bounds), array("q", rows), details)
         return None
 
 

@@ -126,6 +126,8 @@ def _parse(origin: str, text: str) -> tuple[dict[str, str], dict[str, dict[str, 
                 raise ValueError(f"{where}: {key} is set twice")
             if key == "version" and value not in _VERSIONS:
                 raise ValueError(f"{where}: this release reads only versions 1 and 2: upgrade it")
+            if key == "chosen" and value not in ("true", "false"):
+                raise ValueError(f"{where}: chosen must be true or false")
             settings[key] = value
     return preamble, sections
 

@@ -79,10 +79,16 @@ class CsvDataset(ChunkedDataset):
                 yield line
 
         def ends(rows: Iterator[list[str]], names: list[str]) -> Iterator[int]:
+            # In joined files, a later header can start with a byte order mark, which hides its quotes.
+            headers = [
+                [form.format(first), *names[1:]]
+                for first in names[:1]
+                for form in ("{}", "\ufeff{}", '\ufeff"{}"')
+            ]
             for row in rows:
                 if len(row) != len(names):
                     raise csv.Error(f"the row has {len(row)} fields, but there are {len(names)} columns")
-                if row == names and (len(names) > 1 or line_number == 1):
+                if row in headers and (len(names) > 1 or line_number == 1):
                     raise ValueError(f"line {line_number} repeats the names of the columns: remove it")
                 yield position
 
