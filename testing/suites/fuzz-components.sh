@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Fuzzes write-back journals, indexes of lines, profile files and component options (DURATION=10m each).
+# Fuzzes write-back journals, indexes of lines, profile and substrate files, component options and disks (DURATION=10m each).
 # Needs:
 # Small: DURATION=15s
 . testing/suites/lib.sh
 
-testing/fuzz.sh Journal,Lines,Profile
+testing/fuzz.sh Journal,Lines,Profile,Disks,Substrate

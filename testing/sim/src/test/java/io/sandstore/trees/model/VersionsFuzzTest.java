@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
+import io.sandstore.client.WholeFiles;
 import io.sandstore.fuzz.Bounds;
 import io.sandstore.fuzz.Seeds;
 import io.sandstore.rpc.PosixException;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.Arguments;
@@ -27,6 +29,11 @@ class VersionsFuzzTest {
   @FuzzTest
   void index(byte[] data) throws Exception {
     Bounds.check(VersionsFuzzTest::read, data, PosixException.class);
+    // The input also stands for a file's attribute of checksums.
+    assertThat(HashedFile.recordedIn(Map.of(WholeFiles.SUMS, data))).matches("|" + HashedFile.HASH);
+    HashedFile file = new HashedFile("a", 1, "c".repeat(40));
+    assertThat(HashedFile.recordedIn(Map.of(WholeFiles.SUMS, file.addedTo(data))))
+        .isEqualTo(file.hash());
   }
 
   private static void read(byte[] data) throws PosixException {

@@ -37,13 +37,19 @@ class BackupFuzzTest {
   private static final String PAGE_FILE = "pages/fuzzed";
   private static final Path FORMATS = Path.of("src/test/resources/formats");
 
-  /** Has the subdirectories that the seeds of format 2 refer to. */
-  private static final String FIXTURE_PAGES = "pages/20200913T122640.000Z-68fb0e6f";
+  /** They have the subdirectories that the seeds of formats 2 and 3 refer to. */
+  private static final List<String> FIXTURE_PAGES =
+      List.of(
+          "backup-v2/pages/20200913T122640.000Z-68fb0e6f",
+          "backup-v3/pages/20200913T122640.000Z-68fb0e6f-bb1ad573");
 
   private record Repository(Map<String, byte[]> files) implements BackupPlace {
     static Repository withFixturePages() throws IOException {
-      byte[] pages = Files.readAllBytes(FORMATS.resolve("backup-v2").resolve(FIXTURE_PAGES));
-      return new Repository(new HashMap<>(Map.of(FIXTURE_PAGES, pages)));
+      Map<String, byte[]> files = new HashMap<>();
+      for (String path : FIXTURE_PAGES) {
+        files.put(path.substring(path.indexOf('/') + 1), Files.readAllBytes(FORMATS.resolve(path)));
+      }
+      return new Repository(files);
     }
 
     @Override
@@ -75,7 +81,7 @@ class BackupFuzzTest {
 
     @Override
     public void file(Boolean parent, Entry file) {
-      assertThat(file.name()).isNotIn("", ".", "..").doesNotContain("/", "\0");
+      requireSafe(file.name());
       for (Entry.Piece piece : file.pieces()) {
         assertThat(piece.offset()).isNotNegative();
         assertThat(piece.length()).isNotNegative();
@@ -103,10 +109,15 @@ class BackupFuzzTest {
   static Stream<Arguments> backups() throws Exception {
     byte[] format1 = message("backup-v1/trees/20200913T122640.000Z-19b89cd8");
     byte[] format2 = message("backup-v2/trees/20200913T122640.000Z-bb1ad573");
+    byte[] format3 = message("backup-v3/trees/20200913T122640.000Z-bb1ad573");
     StoredRange top = new Manifest(MANIFEST, BackupTree.parseFrom(format2)).root().contents();
     byte[] page = new SuspectPacks(Repository.withFixturePages()).readPage(top);
     return Seeds.accepted(
-        BackupFuzzTest::walk, input(1, format1), input(2, format2), input(PAGE, page));
+        BackupFuzzTest::walk,
+        input(1, format1),
+        input(2, format2),
+        input(3, format3),
+        input(PAGE, page));
   }
 
   private static byte[] message(String fixture) throws IOException {
@@ -144,7 +155,20 @@ class BackupFuzzTest {
     }
     repository.put(MANIFEST, file, file.length);
     BackupTree tree = BackupFiles.tree(repository, MANIFEST, file.length);
-    new Manifest(MANIFEST, tree)
-        .walk(new SuspectPacks(repository), true, new Checker(tree.hasTop()));
+    Manifest manifest = new Manifest(MANIFEST, tree);
+    manifest.snapshots().forEach(snapshot -> requireSafe(snapshot.name()));
+    Checker checker = new Checker(tree.hasTop());
+    for (Manifest each : manifest.trees()) {
+      each.walk(new SuspectPacks(repository), true, checker);
+    }
+    for (Manifest.Snapshot snapshot : manifest.snapshots()) {
+      manifest
+          .difference(manifest.root(), snapshot.root())
+          .walk(new SuspectPacks(repository), true, checker);
+    }
+  }
+
+  private static void requireSafe(String name) {
+    assertThat(name).isNotIn("", ".", "..").doesNotContain("/", "\0");
   }
 }

@@ -22,8 +22,9 @@ class ContextsFuzzTest {
     String file =
         """
         # Clusters
-        version = 1
+        version = 2
         current = lab
+        chosen = true
 
         [lab]
         target = n1:9070,n2:9070 # Two of three
@@ -52,6 +53,7 @@ class ContextsFuzzTest {
     Contexts stored = assertDoesNotThrow(() -> parse(contexts.text().getBytes(UTF_8)));
     assertThat(stored.all()).isEqualTo(all);
     assertThat(stored.current()).isEqualTo(contexts.current());
+    assertThat(stored.isChosen()).isEqualTo(contexts.isChosen());
     if (all.isEmpty()) {
       return;
     }
@@ -59,7 +61,11 @@ class ContextsFuzzTest {
     Contexts selected = assertDoesNotThrow(() -> contexts.withCurrent(first.name()));
     assertThat(selected.current()).isEqualTo(first.name());
     assertThat(selected.all()).isEqualTo(all);
-    Contexts removed = assertDoesNotThrow(() -> selected.without(first.name()));
+    assertThat(selected.isChosen()).isFalse();
+    Contexts chosen = assertDoesNotThrow(() -> contexts.withChosen(first.name()));
+    assertThat(chosen.isChosen()).isTrue();
+    assertThat(chosen.all()).isEqualTo(all);
+    Contexts removed = assertDoesNotThrow(() -> chosen.without(first.name()));
     assertThat(removed.current()).isEmpty();
     assertThat(removed.all()).isEqualTo(all.subList(1, all.size()));
     assertThat(contexts.with(first).all()).isEqualTo(all); // It may reject a value's quotes.

@@ -24,20 +24,28 @@ class HubFuzzTest {
 
   private static final URI PAGE = URI.create("https://127.0.0.1/api/models/a/b/tree/main");
   private static final RepositoryName NAME = RepositoryName.parse("datasets/a/b");
+  private static final String TOKEN = "hf_sand" + "0a".repeat(40);
 
   static Stream<Arguments> routes() throws Exception {
-    return Seeds.accepted(
-        HubFuzzTest::parseRoute,
-        "api/whoami-v2",
-        "api/models/a/b/tree/refs%2Fpr%2F1/d%2Fe",
-        "api/datasets/a/b/revision/v1",
-        "datasets/a/b/resolve/main/d/%C3%BC.txt");
+    return Stream.concat(
+        Stream.of(Arguments.of((Object) TOKEN.getBytes(UTF_8))),
+        Seeds.accepted(
+            HubFuzzTest::parseRoute,
+            "api/whoami-v2",
+            "api/models/a/b/tree/refs%2Fpr%2F1/d%2Fe",
+            "api/datasets/a/b/revision/v1",
+            "datasets/a/b/resolve/main/d/%C3%BC.txt"));
   }
 
   @MethodSource("routes")
   @FuzzTest
   void route(byte[] data) throws Exception {
     Bounds.check(HubFuzzTest::parseRoute, data, S3Exception.class);
+    String text = new String(data, UTF_8);
+    HubTokens.parse(text)
+        .ifPresent(
+            token ->
+                assertThat(text).isIn(token.text(), "hf_sand" + token.name() + token.secret()));
   }
 
   private static void parseRoute(byte[] data) throws S3Exception {

@@ -75,6 +75,13 @@ class ContextFileTest {
   }
 
   @Test
+  void choiceIsReadHoweverAnEditorSavedIt() throws IOException {
+    String saved = MARK + "version = 2 \r\nchosen\t=\t“true”\t\r\ncurrent = a\r\n[a]";
+    assertThat(read(saved.getBytes(UTF_8)).isChosen()).isTrue();
+    assertThat(read(saved.getBytes(UTF_16LE)).isChosen()).isTrue();
+  }
+
+  @Test
   void versionOneIsReadAndEditedHoweverAnEditorSavedIt() throws IOException {
     String text = Files.readString(FIXTURE);
     String windows = MARK + text.replace("\n", "\r\n");
