@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.Piece;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -31,21 +33,21 @@ class PiecesToMergeTest {
         to++;
       }
       List<Piece> run = file.subList(from, to);
-      List<List<Piece>> parts = PiecesToMerge.of(run);
+      Map<Piece, List<Piece>> partOf = new HashMap<>();
+      for (List<Piece> part : PiecesToMerge.of(run)) {
+        part.forEach(piece -> partOf.put(piece, part));
+      }
       for (Piece piece : run) {
-        boolean first = parts.stream().anyMatch(part -> part.getFirst().equals(piece));
-        boolean inside = parts.stream().anyMatch(part -> part.contains(piece));
-        if (first) {
-          List<Piece> part =
-              parts.stream().filter(p -> p.getFirst().equals(piece)).findFirst().orElseThrow();
+        List<Piece> part = partOf.get(piece);
+        if (part == null) {
+          after.add(piece);
+        } else if (part.getFirst().equals(piece)) {
           int length = (int) (part.getLast().end() - piece.offset());
           assertThat(length).isLessThanOrEqualTo(PiecesToMerge.BLOCK_BYTES_MAX);
           assertThat(part).hasSizeBetween(2, Namespace.MERGE_PIECES_MAX);
           written += length;
           after.add(new Piece(1, piece.offset(), length, nextBlock++, 0));
           changed = true;
-        } else if (!inside) {
-          after.add(piece);
         }
       }
       from = to;
