@@ -11,7 +11,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.sandstore.namespace.CommandLevels;
@@ -146,7 +145,7 @@ class ArchitectureTest {
           .filter(Files::exists)
           .forEach(classes::add);
     }
-    all = new ClassFileImporter().importPaths(classes);
+    all = OwnClasses.in(classes);
     assertThat(all.contain("io.sandstore.chaos.Chaos")).as("the modules are compiled").isTrue();
   }
 

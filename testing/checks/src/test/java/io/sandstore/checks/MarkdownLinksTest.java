@@ -8,9 +8,11 @@ import java.net.URLDecoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -36,6 +38,8 @@ class MarkdownLinksTest {
   private static final Pattern ABSOLUTE = Pattern.compile("[a-zA-Z][a-zA-Z0-9+.-]*:.*|//.*");
   private static final Pattern HTML_LINK = Pattern.compile("\\b(?:href|src)=\"([^\"]*)\"");
   private static final Pattern HTML_ANCHOR = Pattern.compile("\\b(?:id|name)=\"([^\"]*)\"");
+
+  private final Map<Path, Set<String>> anchorsByFile = new HashMap<>();
 
   @Test
   void everyRelativeLinkInTheRepositoryResolves() throws Exception {
@@ -72,7 +76,7 @@ class MarkdownLinksTest {
         .containsExactly("#bottom", "b%20c.md#same-2", "a.svg", "b.svg", "gone.md");
   }
 
-  private static List<String> brokenLinks(Path file) throws IOException {
+  private List<String> brokenLinks(Path file) throws IOException {
     List<String> broken = new ArrayList<>();
     for (String link : nodes(file).flatMap(MarkdownLinksTest::destinations).toList()) {
       if (!ABSOLUTE.matcher(link).matches() && !resolves(file, link)) {
@@ -82,7 +86,7 @@ class MarkdownLinksTest {
     return broken;
   }
 
-  private static boolean resolves(Path from, String link) throws IOException {
+  private boolean resolves(Path from, String link) throws IOException {
     String[] parts = URLDecoder.decode(link.replace("+", "%2B"), UTF_8).split("#", 2);
     Path target = parts[0].isEmpty() ? from : from.resolveSibling(parts[0]);
     boolean anchored = parts.length == 2 && target.toString().endsWith(".md");
@@ -97,7 +101,15 @@ class MarkdownLinksTest {
     };
   }
 
-  private static Set<String> anchors(Path file) throws IOException {
+  private Set<String> anchors(Path file) throws IOException {
+    Path key = file.toRealPath();
+    if (!anchorsByFile.containsKey(key)) {
+      anchorsByFile.put(key, parseAnchors(file));
+    }
+    return anchorsByFile.get(key);
+  }
+
+  private static Set<String> parseAnchors(Path file) throws IOException {
     Set<String> anchors = new HashSet<>();
     for (Node node : nodes(file).toList()) {
       attributes(node, HTML_ANCHOR).forEach(anchors::add);

@@ -2,10 +2,7 @@ package io.sandstore.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.ArchConfiguration;
 import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -67,22 +64,13 @@ class PackagesTest {
   private static Map<String, Set<String>> dependencies(String module, String root) {
     Path classes = Path.of("../..", module, "target/classes", root.replace('.', '/'));
     Map<String, Set<String>> graph = new TreeMap<>();
-    for (JavaClass type : importOnly(classes)) {
+    for (JavaClass type : OwnClasses.in(List.of(classes))) {
       Set<String> targets = graph.computeIfAbsent(topLevel(type), _ -> new TreeSet<>());
       type.getDirectDependenciesFromSelf()
           .forEach(dependency -> targets.add(topLevel(dependency.getTargetClass())));
     }
     graph.values().forEach(targets -> targets.retainAll(graph.keySet()));
     return graph;
-  }
-
-  /** Imports a directory without the JDK and library classes that it refers to. */
-  private static JavaClasses importOnly(Path classes) {
-    return ArchConfiguration.withThreadLocalScope(
-        configuration -> {
-          configuration.setResolveMissingDependenciesFromClassPath(false);
-          return new ClassFileImporter().importPath(classes);
-        });
   }
 
   private static String topLevel(JavaClass type) {

@@ -5,6 +5,7 @@ import static io.sandstore.checks.compatibility.DocumentedApi.permitted;
 import japicmp.cmp.JApiCmpArchive;
 import japicmp.cmp.JarArchiveComparator;
 import japicmp.cmp.JarArchiveComparatorOptions;
+import japicmp.filter.ClassFilter;
 import japicmp.model.AccessModifier;
 import japicmp.model.JApiBehavior;
 import japicmp.model.JApiChangeStatus;
@@ -42,17 +43,22 @@ final class ApiDiff {
   /**
    * Returns one line per binary or source incompatibility of a documented element, such as {@code
    * a.B#run(int) METHOD_REMOVED}.
+   *
+   * @param libraries the other jars that both sides need
    */
-  static SortedSet<String> breaks(Set<String> named, Path release, List<Path> after)
+  static SortedSet<String> breaks(
+      Set<String> named, Path release, List<Path> after, List<Path> libraries)
       throws NotFoundException {
     List<Path> before = List.of(release);
     JarArchiveComparatorOptions options = new JarArchiveComparatorOptions();
     options.setAccessModifier(AccessModifier.PROTECTED);
     options.setNoAnnotations(true);
     options.setClassPathMode(JarArchiveComparatorOptions.ClassPathMode.TWO_SEPARATE_CLASSPATHS);
-    options.setOldClassPath(withLibraries(before));
-    options.setNewClassPath(withLibraries(after));
+    options.setOldClassPath(classPath(before, libraries));
+    options.setNewClassPath(classPath(after, libraries));
     ApiDiff diff = new ApiDiff(DocumentedApi.of(named, release));
+    ClassFilter skipped = type -> diff.api.isUnrelatedMessage(type.getName());
+    options.getFilters().getExcludes().add(skipped);
     for (JApiClass type :
         new JarArchiveComparator(options).compare(archives(before), archives(after))) {
       if (diff.api.all().contains(type.getFullyQualifiedName())) {
@@ -128,10 +134,8 @@ final class ApiDiff {
         .collect(Collectors.joining(",", name + "(", ")"));
   }
 
-  private static List<String> withLibraries(List<Path> jars) {
-    return Stream.concat(jars.stream(), ClassPath.libraries().stream())
-        .map(Path::toString)
-        .toList();
+  private static List<String> classPath(List<Path> jars, List<Path> libraries) {
+    return Stream.concat(jars.stream(), libraries.stream()).map(Path::toString).toList();
   }
 
   private static List<JApiCmpArchive> archives(List<Path> jars) {

@@ -53,6 +53,16 @@ record DocumentedApi(Set<String> named, SortedSet<String> all) {
     return all.contains(type) && (named.contains(type) || !type.startsWith(WIRE));
   }
 
+  /**
+   * Returns whether a type is a wire message, or a part of one, that neither belongs to the API nor
+   * is a supertype of one that does. Most of the methods in the jars belong to these.
+   */
+  boolean isUnrelatedMessage(String type) {
+    return type.startsWith(WIRE)
+        && !all.contains(type)
+        && !all.contains(type.replaceFirst("OrBuilder$", ""));
+  }
+
   /** Returns whether a member is public or protected, and not deprecated. */
   static boolean isOffered(CtMember member) {
     return (Modifier.isPublic(member.getModifiers()) || Modifier.isProtected(member.getModifiers()))

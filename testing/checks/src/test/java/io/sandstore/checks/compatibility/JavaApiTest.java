@@ -66,7 +66,7 @@ class JavaApiTest {
         Files.readAllLines(DOCUMENTED).stream()
             .filter(line -> !line.startsWith("#"))
             .collect(toSet());
-    assertThat(ApiDiff.breaks(named, Release.PREVIOUS.jar(named), today))
+    assertThat(ApiDiff.breaks(named, Release.PREVIOUS.jar(named), today, ClassPath.libraries()))
         .as("changes that break programs which follow the docs of %s", Release.PREVIOUS)
         .containsExactlyInAnyOrderElementsOf(ANNOUNCED);
   }
@@ -142,7 +142,10 @@ class JavaApiTest {
   private List<String> breaksOfReplacing(String text, String replacement) throws Exception {
     assertThat(SAMPLE).contains(text);
     return ApiDiff.breaks(
-            NAMED_IN_SAMPLE, compile(SAMPLE), List.of(compile(SAMPLE.replace(text, replacement))))
+            NAMED_IN_SAMPLE,
+            compile(SAMPLE),
+            List.of(compile(SAMPLE.replace(text, replacement))),
+            List.of())
         .stream()
         .map(line -> line.replace("io.sandstore.", ""))
         .toList();
