@@ -77,9 +77,12 @@ class SessionsTest {
   }
 
   @Test
-  void atTheBoundTheLeastRecentlyUsedIdleSessionsMakeRoom() {
+  void atTheBoundOnlySessionsIdleForAMinuteMakeRoomAndTheLeastRecentlyUsedFirst() {
     fill();
-    pass(Sessions.IDLE_MS);
+    pass(Sessions.IDLE_MS - 1);
+    // Else a request that was applied, and whose answer got lost, could be applied once more.
+    assertThat(errno(open(-1))).isEqualTo(Errno.EAGAIN);
+    pass(1);
     assertThat(errno(mkdir(1, 2, "/used-again"))).isEqualTo(Errno.OK);
     Outcome opened = open(-1);
     assertThat(errno(opened)).isEqualTo(Errno.OK);
@@ -103,16 +106,6 @@ class SessionsTest {
     }
     assertThat(namespace.sessionCount()).isLessThanOrEqualTo(MAX);
     assertThat(errno(mkdir(mine, 2, "/mine/too"))).isEqualTo(Errno.OK);
-  }
-
-  /** Else a request that was applied, and whose answer got lost, could be applied once more. */
-  @Test
-  void whoWasActiveWithinTheLastMinuteIsNotForgottenForANewOne() {
-    fill();
-    pass(Sessions.IDLE_MS - 1);
-    assertThat(errno(open(-1))).isEqualTo(Errno.EAGAIN);
-    pass(1);
-    assertThat(errno(open(-1))).isEqualTo(Errno.OK);
   }
 
   @Test
