@@ -16,6 +16,7 @@ import io.sandstore.integration.defaults.Step.Operation;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Gatherers;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -164,13 +166,31 @@ class SafeDefaultsTest {
               }
             });
       }
-      for (Map.Entry<String, Long> file : after.all.entrySet()) {
-        if (!known.contains(file.getValue()) && may(file.getKey(), SandstoreClient.READ)) {
-          assertThat(given).as("%s can read %s", name, file.getKey()).contains(file.getValue());
-          assertThat(client.readAll(file.getKey())).isEqualTo(Step.contents(file.getValue()));
-          known.add(file.getValue());
-        }
+      List<String> unknown =
+          after.all.keySet().stream().filter(path -> !known.contains(after.all.get(path))).toList();
+      for (String path : readable(unknown)) {
+        long file = after.all.get(path);
+        assertThat(given).as("%s can read %s", name, path).contains(file);
+        assertThat(client.readAll(path)).isEqualTo(Step.contents(file));
+        known.add(file);
       }
+    }
+
+    /** Tries several files at a time, since every step repeats this for hundreds of them. */
+    private List<String> readable(List<String> paths) {
+      return paths.stream()
+          .gather(
+              Gatherers.mapConcurrent(
+                  16,
+                  path -> {
+                    try {
+                      return may(path, SandstoreClient.READ) ? List.of(path) : List.<String>of();
+                    } catch (IOException e) {
+                      throw new UncheckedIOException(e);
+                    }
+                  }))
+          .flatMap(List::stream)
+          .toList();
     }
 
     /** As in S3, a copy to another bucket shares an object that only its bucket has guarded. */
