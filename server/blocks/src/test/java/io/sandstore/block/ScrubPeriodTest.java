@@ -2,14 +2,12 @@ package io.sandstore.block;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.crash.CrashDisk;
 import io.sandstore.host.Mailbox;
-import io.sandstore.host.jvm.FileDisk;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -18,13 +16,14 @@ class ScrubPeriodTest {
   private static final Duration PERIOD = Duration.ofDays(7);
   private static final int BLOCKS = 21_000;
 
-  @TempDir Path directory;
+  /** In memory, because a scrubber fsyncs its position 2,000 times in a simulated week. */
+  private final CrashDisk disk = new CrashDisk();
 
   private Scrubber start(SyntheticMember member) throws IOException {
     return new Scrubber(
         member.local,
         new ScrubSchedule(PERIOD, Duration.ZERO),
-        Optional.of(new FileDisk(directory)),
+        Optional.of(disk),
         new Mailbox<>(member, 1),
         _ -> true);
   }

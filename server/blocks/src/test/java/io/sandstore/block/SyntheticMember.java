@@ -37,6 +37,9 @@ final class SyntheticMember implements Catalog, Clock {
   /** By how much the wall clock is ahead of the monotonic one. */
   Duration slept = Duration.ofDays(1000);
 
+  /** Reused, because a stack trace for each of a million pauses takes most of a test's time. */
+  private final TimeoutException timeout = new TimeoutException();
+
   private final int blocks;
   private long nanos;
   private long stopNanos;
@@ -120,7 +123,7 @@ final class SyntheticMember implements Catalog, Clock {
   @Override
   public <T> T await(CompletableFuture<T> future, Duration limit) throws TimeoutException {
     sleep(limit);
-    throw new TimeoutException();
+    throw timeout;
   }
 
   @Override
