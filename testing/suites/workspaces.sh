@@ -7,5 +7,5 @@
 seeds=${MERGE_SEEDS:-100}
 run_tagged workspaces "-Dmerge.seeds=$seeds"
 PATH=/opt/current-git/bin:$PATH testing/maven-tests.sh -Dtest="$(classes_matching "extends GitOnMount")" -Dsurefire.failIfNoSpecifiedTests=false \
-  "-Dmerge.first=$((seeds + 1))" "-Dmerge.seeds=$seeds"
+  -Dtest.excluded=none "-Dmerge.first=$((seeds + 1))" "-Dmerge.seeds=$seeds"
 .ci/documented-commands docs/guides/{agents,snapshots,quotas}.md

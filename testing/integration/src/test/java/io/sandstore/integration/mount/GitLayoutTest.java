@@ -22,16 +22,31 @@ class GitLayoutTest extends GitOnMount {
       delimiter = '|',
       value = {
         "sha256 | init --object-format=sha256",
+        "crlf | init; echo '* text eol=crlf' >.gitattributes; commit; rm a b; git checkout -q .",
+        "sparse | origin; git clone -q --filter=blob:none --sparse file://$TMP/origin ."
+      })
+  void layoutMergesAndUpdates(String layout, String setUp) throws Exception {
+    mergeAndUpdate(layout, setUp);
+  }
+
+  @Tag("long")
+  @Tag("workspaces")
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
         "reftable | init --ref-format=reftable",
         "packed | init; git gc -q",
         "split index | init; git config core.splitIndex true; git update-index --split-index --index-version 4",
         "detached | init; git checkout -q --detach",
-        "crlf | init; echo '* text eol=crlf' >.gitattributes; commit; rm a b; git checkout -q .",
         "shallow | origin; git clone -q --depth 1 file://$TMP/origin .",
-        "partial | origin; git clone -q --filter=blob:none file://$TMP/origin .",
-        "sparse | origin; git clone -q --filter=blob:none --sparse file://$TMP/origin ."
+        "partial | origin; git clone -q --filter=blob:none file://$TMP/origin ."
       })
-  void layoutMergesAndUpdates(String layout, String setUp) throws Exception {
+  void otherLayoutMergesAndUpdates(String layout, String setUp) throws Exception {
+    mergeAndUpdate(layout, setUp);
+  }
+
+  private void mergeAndUpdate(String layout, String setUp) throws Exception {
     String reftable = project.sh("git init -q --ref-format=reftable \"$TMP/probe\" || echo no");
     assumeTrue(reftable.isEmpty() || !layout.equals("reftable"), "this git has no reftable");
     project.start(
