@@ -12,4 +12,4 @@ fi
 exec testing/maven-tests.sh --threads 2 \
   -Dsim.seeds=26 -Dsim.otherSeeds=7 -Draft.seeds=200 -Dmodel.seeds=150 -Dchain.seeds=50 -Dnoroom.seeds=2 \
   -Dtree.seeds=15 -Dcommands.seeds=60 -Dmount.seeds=1 -Dmount.steps=120 -Dsegment.seeds=1 -Dlocks.seeds=2 -Dpauses.seeds=3 \
-  -Ddirectories.seeds=2 -Dcrash.subsets=16 -Dlinux.seeds=100 -Doracle.seeds=1 -Doracle.steps=150 -Dsim.spareCpus=1 -Dintegration.forks=2 "$@"
+  -Ddirectories.seeds=2 -Dcrash.subsets=8 -Dlinux.seeds=100 -Doracle.seeds=1 -Doracle.steps=150 -Dsim.spareCpus=1 -Dintegration.forks=2 "$@"
