@@ -219,7 +219,7 @@ public final class WalkCommands {
     private void remove(SandstoreClient client, StepBatch removals, TreeEntry entry, String top)
         throws IOException {
       if (entry.depth() > 0) {
-        removals.remove(entry, cause -> failures.addOrThrow(entry.below(top), cause));
+        removals.remove(entry, 0, cause -> failures.addOrThrow(entry.below(top), cause));
       } else if (!entry.stat().isDirectory()) {
         client.unlink(top);
       } else if (!top.equals("/")) {
