@@ -81,7 +81,7 @@ class TreeChangesTest {
     TreeWalk walk = TreeWalk.of(client.parts(), "/d").revisitDirectories();
     for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
       if (entry.depth() > 0 && entry.leaving() == entry.stat().isDirectory()) {
-        batch.remove(entry, REQUIRED);
+        batch.remove(entry, 0, REQUIRED);
       }
     }
   }
@@ -126,7 +126,7 @@ class TreeChangesTest {
           }
           batch.symlink(top, "link", "/", record);
           batch.symlink(top, "link", "/elsewhere", record);
-          batch.unlink(top.inode(), "gone", 999, record);
+          batch.unlink(top.inode(), "gone", 999, 0, record);
           batch.flush();
 
           assertThat(errors)
