@@ -10,6 +10,7 @@ from ._tables import load_pyarrow
 
 _STREAMS_MAX = 32  # Unless a `StreamingDataset` needs more.
 _PASSED_BYTES_MAX = 64 << 20
+_PIECE_BYTES = 4 << 20
 
 _MODULES = {"gzip": "gzip", "bzip2": "bz2", "xz": "lzma"}
 
@@ -48,10 +49,10 @@ class Decompressors:
                 self._streams.remove(stream)  # After an error, its position is unknown.
             else:
                 stream = _Stream(file, 0, reopen())
-                stream.contents.read(bounds[0])
+                _read(stream.contents, bounds[0])
             for passed in range(stream.chunk, chunk):
-                self._keep((file, passed), stream.contents.read(bounds[passed + 1] - bounds[passed]))
-            data = stream.contents.read(bounds[chunk + 1] - bounds[chunk])
+                self._keep((file, passed), _read(stream.contents, bounds[passed + 1] - bounds[passed]))
+            data = _read(stream.contents, bounds[chunk + 1] - bounds[chunk])
             if chunk + 2 < len(bounds):
                 limit = max(_STREAMS_MAX, open_groups.get())
                 self._streams = [*self._streams, stream._replace(chunk=chunk + 1)][-limit:]
@@ -68,3 +69,12 @@ class Decompressors:
         data = self._passed.pop(place, b"")
         self._passed_bytes -= len(data)
         return data
+
+
+def _read(contents: BinaryIO, size: int) -> bytes:
+    """Reads in pieces, so that the size in a corrupt index allocates no more than the file has."""
+    pieces = []
+    while size and (piece := contents.read(min(size, _PIECE_BYTES))):
+        pieces.append(piece)
+        size -= len(piece)
+    return b"".join(pieces)
