@@ -15,6 +15,7 @@ from .result import Result
 _WINDOWS = 1_000_000_000
 _LENGTH = 2048
 _BATCH_SIZE = 64
+_PREFETCH_BYTES = 8 << 20  # With the default, the peak would depend on how far the read-ahead has got.
 
 
 def run(options: Options) -> Result:
@@ -51,7 +52,7 @@ def _resume(prefix: str, order: str) -> None:
     dataset = sandstore.TokenDataset(client, BUCKET, keys, _LENGTH, dtype="uint16", stride=1)
     steps = len(dataset) // _BATCH_SIZE // 2
     if order == "streaming":
-        stream = sandstore.StreamingDataset(dataset, _BATCH_SIZE)
+        stream = sandstore.StreamingDataset(dataset, _BATCH_SIZE, prefetch_bytes=_PREFETCH_BYTES)
         loader = sandstore.ResumableLoader(_Loader(stream))
         loader.load_state_dict({**loader.state_dict(), "legs": [[1, 1, _BATCH_SIZE, steps]]})
         batch = next(iter(loader))

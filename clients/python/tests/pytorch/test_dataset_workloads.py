@@ -42,4 +42,5 @@ def test_llm_data_gets_the_same_samples_as_hugging_face_datasets(cluster, tmp_pa
 
 def test_open_tokens_resumes_a_billion_windows_in_100_mb(cluster, tmp_path):
     metrics = run(cluster, tmp_path, "open-tokens")
-    assert all(0 < metrics[f"{order}: peak resident memory"] < 100 for order in ("streaming", "shuffled"))
+    for order in ("streaming", "shuffled"):
+        assert 0 < metrics[f"{order}: peak resident memory"] < 100, metrics
